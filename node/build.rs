@@ -5,7 +5,7 @@ use std::error::Error;
 use tonic_build::manual::{Builder, Method, Service};
 
 /// Fields that share the buffer they are decoded from.
-const SHARED_BYTES: [&str; 4] = [
+const ZERO_COPY_FIELDS: [&str; 4] = [
     "Frame.body",
     "HelloRequest.token_sha256",
     "ForwardItem.proposal",
@@ -15,18 +15,18 @@ const SHARED_BYTES: [&str; 4] = [
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=store/proto/peer.proto");
     prost_build::Config::new()
-        .bytes(SHARED_BYTES)
+        .bytes(ZERO_COPY_FIELDS)
         // It carries credentials, which its own `Debug` leaves out.
         .skip_debug(["ForwardItem"])
-        .service_generator(Box::new(Services))
+        .service_generator(Box::new(GrpcServiceGenerator))
         .compile_fds(protox::compile(["peer.proto"], ["store/proto"])?)?;
     Ok(())
 }
 
 /// Writes the client and the server of each service to a file of their own.
-struct Services;
+struct GrpcServiceGenerator;
 
-impl prost_build::ServiceGenerator for Services {
+impl prost_build::ServiceGenerator for GrpcServiceGenerator {
     fn generate(&mut self, schema: prost_build::Service, _: &mut String) {
         let mut service = Service::builder().name(schema.name).package(schema.package);
         for rpc in schema.methods {

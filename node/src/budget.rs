@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_limit_of_either_cgroup_version_counts() {
+    fn lowest_limit_wins_in_both_cgroup_versions() {
         assert_eq!(limit("0::/\n", &[("memory.max", "1000\n")]), Some(1000));
         assert_eq!(limit("0::/\n", &[("memory.max", "max\n")]), None);
         let nested = [
@@ -127,14 +127,14 @@ mod tests {
     }
 
     #[test]
-    fn the_default_matches_the_documented_sizes_and_the_smallest_fits_a_body() {
+    fn defaults_match_limits_and_minimum_fits_bodies() {
         assert_eq!(MemoryBudget::default().bodies(), limits::BODIES.value);
         assert_eq!(MemoryBudget::default().store(), confman_store::Options::default());
         assert!(MemoryBudget::new(1).bodies() >= 2 * limits::BODY.value);
     }
 
     #[test]
-    fn a_small_container_admits_fewer_watches() {
+    fn small_container_allows_fewer_watches() {
         let watches = |mib: u64| MemoryBudget::new(mib << 20).watches();
         assert_eq!([256, 512, 1024, 4096].map(watches), [4_096, 8_192, 16_384, 16_384]);
     }

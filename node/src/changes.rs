@@ -10,13 +10,13 @@ use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
 /// One key of a request, as its own namespace sees it.
-pub(crate) struct KeyResult<'r> {
+pub(crate) struct KeyDiff<'r> {
     pub(crate) key: &'r ConfigKey,
     pub(crate) before: Option<EffectiveValue>,
     pub(crate) after: Option<EffectiveValue>,
 }
 
-impl KeyResult<'_> {
+impl KeyDiff<'_> {
     fn sides(&self) -> impl Iterator<Item = &EffectiveValue> {
         self.before.iter().chain(&self.after)
     }
@@ -50,16 +50,16 @@ impl KeyResult<'_> {
 
 /// The result of one `change` of `request`. With the `effect` of an open request, an override is compared with what is inherited
 /// now. A deletion always shows the value recorded at submission, since no other can be published.
-pub(crate) fn of_request<'r>(
+pub(crate) fn diff_for_request<'r>(
     state: &SnapshotView<'_>,
     request: &'r PublishRequest,
     change: &RequestedChange<'r>,
     effect: Option<&Effect>,
-) -> Result<KeyResult<'r>, ReadError> {
+) -> Result<KeyDiff<'r>, ReadError> {
     let (key, namespace) = (change.key, &request.namespace);
     let recorded = request.inheritance.as_ref().map(|it| it.inherited.get(key));
     let current = effect.map(|effect| effect.inherited().get(key));
-    let inherited = |origin: Option<&Origin>| origin.map(|it| stored(state, key, it)).transpose();
+    let inherited = |origin: Option<&Origin>| origin.map(|it| load_value(state, key, it)).transpose();
     let base = state.version(namespace, key, change.base_version)?;
     let is_own = change.base_version > 0 && base.as_ref().is_none_or(|base| base.value.is_some());
     let before = if is_own {
@@ -81,15 +81,15 @@ pub(crate) fn of_request<'r>(
         }),
         None => inherited(recorded.or(current).flatten())?,
     };
-    Ok(KeyResult { key, before, after }.mask_if(change.is_hidden()))
+    Ok(KeyDiff { key, before, after }.mask_if(change.is_hidden()))
 }
 
 /// The result of a `change` in any view. `new` is the value that the request writes to that key, if any.
-pub(crate) fn of_effect<'r>(
+pub(crate) fn diff_for_effect<'r>(
     state: &SnapshotView<'_>,
     change: &'r KeyEffect,
     new: Option<&ConfigValue>,
-) -> Result<KeyResult<'r>, ReadError> {
+) -> Result<KeyDiff<'r>, ReadError> {
     let side = |origin: Option<&Origin>| match origin {
         Some(origin) if origin.is_new() => Ok(Some(EffectiveValue {
             namespace: origin.namespace.clone(),
@@ -97,16 +97,16 @@ pub(crate) fn of_effect<'r>(
             value: new.cloned(),
             is_secret: false,
         })),
-        origin => origin.map(|it| stored(state, change.key(), it)).transpose(),
+        origin => origin.map(|it| load_value(state, change.key(), it)).transpose(),
     };
-    Ok(KeyResult {
+    Ok(KeyDiff {
         key: change.key(),
         before: side(change.before())?,
         after: side(change.after())?,
     })
 }
 
-fn stored(state: &SnapshotView<'_>, key: &ConfigKey, origin: &Origin) -> Result<EffectiveValue, ReadError> {
+fn load_value(state: &SnapshotView<'_>, key: &ConfigKey, origin: &Origin) -> Result<EffectiveValue, ReadError> {
     let version = state.version(&origin.namespace, key, origin.version)?;
     Ok(EffectiveValue {
         namespace: origin.namespace.clone(),

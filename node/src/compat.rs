@@ -2,5 +2,232 @@
 
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
-pub(crate) mod raft { pub use crate::raft::RaftTiming as Pace; }
-pub(crate) mod raft_propose { pub use crate::raft::propose::WriteResult as Answered; }
+pub(crate) mod auth { pub use crate::auth::{caller as known, source as directory}; }
+pub(crate) mod auth_access { pub use crate::auth::access::is_allowed as may; }
+pub(crate) mod auth_certificates { pub use crate::auth::certificates::{CertificateChain as Chain, ClientCa as PeopleCa, ClientCertificateError as CertificateProblem, OptionalClientCertVerifier as OptionalCertificate}; }
+pub(crate) mod auth_claims { pub use crate::auth::claims::{VerifiedLogin as Holder, validate_claims as holder}; }
+pub(crate) mod auth_source { pub use crate::auth::source::{AuthSource as Directory, StateAuthSource as StateDirectory}; }
+pub(crate) mod auth_caller { pub use crate::auth::caller::AuthenticatedCaller as Known; }
+pub(crate) mod auth_service_accounts { pub use crate::auth::service_accounts::{ServiceAccountIssuer as ServiceAccounts, add_mounted_issuer as trust}; }
+pub(crate) mod auth_throttle { pub use crate::auth::throttle::LoginAttempt as Try; }
+pub(crate) mod cli_audit { pub use crate::cli::audit::{VerifiedExport as Verified, VerifyError as Finding}; }
+pub(crate) mod cli_dev { pub use crate::cli::dev::DevUsers as People; }
+pub(crate) mod cli_run { pub use crate::cli::run::FatalError as Fault; }
+pub(crate) mod egress { pub use crate::egress::NODE_USER_AGENT as AGENT; }
+pub(crate) mod http { pub use crate::http::{concurrency as work, context as call, path_target as named}; }
+pub(crate) mod http_extract { pub use crate::http::extract::{concurrency as work, context as call, path_target as named}; }
+pub(crate) mod http_extract_context { pub use crate::http::extract::context::{RequestContext as Call, reject_parameters as refuse_parameters}; }
+pub(crate) mod http_extract_cursor { pub use crate::http::extract::cursor::invalid_cursor as foreign; }
+pub(crate) mod http_extract_path_target { pub use crate::http::extract::path_target::{PathTarget as Target, ResolvedTarget as Named}; }
+pub(crate) mod http_extract_concurrency { pub use crate::http::extract::concurrency::{ConcurrencyLimiter as Places, RequestSlot as Work}; }
+pub(crate) mod http_response_negotiate { pub use crate::http::response::negotiate::{check_representable as refuse_unsuited, is_not_modified as is_known}; }
+pub(crate) mod http_response_reply { pub use crate::http::response::reply::{set_deprecated as mark_deprecated, set_etag as mark_tag, set_freshness_headers as mark_seen, set_no_store as mark_secret, set_rotation_due as mark_rotation_due, set_value_headers as mark_value, unexpected_outcome as unexpected}; }
+pub(crate) mod http_routes_health { pub use crate::http::routes::health::openapi as description; }
+pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{act_on_request as act, cluster_status as cluster_standing}; }
+pub(crate) mod http_routes_projection { pub use crate::http::routes::projection::namespace_status as standing; }
+pub(crate) mod http_routes_schemas { pub use crate::http::routes::schemas::set_revision_etag as mark; }
+pub(crate) mod http_routes_write { pub use crate::http::routes::write::{AcceptedWrite as Accepted, IncomingWrite as Incoming, authorize as check, authorize_read as fresh, empty_response as empty, json_response as answer, pending_response as pending, written_view as written}; }
+pub(crate) mod net_linger { pub use crate::net::linger::{UnreadBody as Rest, track_unread_body as lend}; }
+pub(crate) mod net_serve { pub use crate::net::serve::FlowControlWindows as Windows; }
+pub(crate) mod net_serve_connections { pub use crate::net::serve::connections::ParkGuard as Parked; }
+pub(crate) mod net_tls { pub use crate::net::tls::{CertificateRole as Holder, Reloadable as Live, TlsDirectory as TlsFolder, handshake_failure_reason as refusal}; }
+pub(crate) mod raft { pub use crate::raft::{RaftTiming as Pace, leader_transfer as handover, log_integrity as memory, peer_auth as senders}; }
+pub(crate) mod raft_call_error { pub use crate::raft::call_error::PeerCallError as CallError; }
+pub(crate) mod raft_clock_skew { pub use crate::raft::clock_skew::CheckedClock as Clock; }
+pub(crate) mod raft_comparison { pub use crate::raft::comparison::ConsistencyChecker as Comparer; }
+pub(crate) mod raft_disk_space { pub use crate::raft::disk_space::DiskSpace as Room; }
+pub(crate) mod raft_leader_transfer { pub use crate::raft::leader_transfer::{transfer_leadership as hand_over, transfer_leadership_to as hand_over_to}; }
+pub(crate) mod raft_membership { pub use crate::raft::membership::{MembershipManager as Membership, MembershipOutcome as Changed}; }
+pub(crate) mod raft_log_integrity { pub use crate::raft::log_integrity::{LogLossError as Forgotten, PersistedRaftState as OwnMemory, VoteGate as Ballot}; }
+pub(crate) mod raft_network { pub use crate::raft::network::PeerNetwork as Peer; }
+pub(crate) mod raft_peers { pub use crate::raft::peers::{PeerHealth as Health, PeerRpcClient as Client}; }
+pub(crate) mod raft_propose { pub use crate::raft::propose::{LeaderChecks as Checks, WriteOrigin as Origin, WriteResult as Answered}; }
+pub(crate) mod raft_read { pub use crate::raft::read::ReadPoint as Seen; }
+pub(crate) mod raft_peer_auth { pub use crate::raft::peer_auth::PeerAuthInterceptor as Senders; }
+pub(crate) mod raft_status { pub use crate::raft::status::{is_lagging_on_stalled_disk as is_left_behind_by_its_disk, not_ready_reason as not_ready}; }
+pub(crate) mod raft_validate { pub use crate::raft::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text}; }
+pub(crate) mod raft_wire { pub use crate::raft::wire::LocalPeer as Speaker; }
+pub(crate) mod secrets { pub use crate::secrets::KeyPath as Place; }
+pub(crate) mod tasks_backup { pub use crate::tasks::backup::{TakeBackupError as TakeError, list_all as all}; }
+pub(crate) mod tasks_backup_fetch { pub use crate::tasks::backup::fetch::{BackupSelector as Wanted, FetchedBackup as Fetched}; }
+pub(crate) mod tasks_watch { pub use crate::tasks::watch::{ChangeKinds as Kinds, KeySelector as Keys, WatchLimitExceeded as Refused, WatchPermit as Place, WatchScope as Interest, WatchStart as Start, WatcherEvent as Step}; }
+pub(crate) mod tasks_webhooks { pub use crate::tasks::webhooks::{WebhookDispatcher as Service, scheduler as lanes}; }
+pub(crate) mod tasks_webhooks_scheduler { pub use crate::tasks::webhooks::scheduler::{DeliveryScheduler as Lanes, MAX_CONCURRENT_ATTEMPTS as MAX_AT_ONCE}; }
+pub(crate) mod tasks_webhooks_outbox { pub use crate::tasks::webhooks::outbox::PendingDeliveries as Pending; }
+pub(crate) mod tasks_webhooks_resolve { pub use crate::tasks::webhooks::resolve::{DnsResolver as Names, SystemResolver as SystemNames}; }
+pub(crate) mod tasks_webhooks_secret { pub use crate::tasks::webhooks::secret::{WebhookSecretError as SecretError, WebhookSecrets as Secrets}; }
+pub(crate) mod tasks_webhooks_send { pub use crate::tasks::webhooks::send::{ATTEMPT_TIMEOUT as ATTEMPT, CONNECT_TIMEOUT as CONNECT}; }
+pub(crate) mod telemetry_applies { pub use crate::telemetry::applies::ApplyTimings as Applies; }
+pub(crate) mod telemetry_metrics { pub use crate::telemetry::metrics::MetricDescription as Row; }
+pub(crate) mod telemetry_spans { pub use crate::telemetry::spans::TraceIds as Ids; }
+
+mod methods {
+    use confman_api::limits::Limit;
+    use confman_api::problem::Problem;
+    use confman_api::reading::Consistency;
+    use confman_core::audit::AuditEvent;
+    use confman_core::ids::{NamespacePath, Timestamp};
+    use confman_core::namespace::SchemaBinding;
+    use confman_core::outcome::Rejection;
+    use confman_core::principal::Principal;
+    use confman_core::proposal::Command;
+    use confman_core::value::ConfigValue;
+    use confman_replication::write::{ProposeError, WriteResult};
+    use confman_schema::SchemaSet;
+    use confman_store::StateReader;
+    use confman_store::types::NodeId;
+    use crate::auth::authenticator::Authenticator;
+    use crate::auth::certificates::ClientCa;
+    use crate::auth::claims::VerifiedLogin;
+    use crate::auth::issuers::Issuers;
+    use crate::auth::last_used::LastUsed;
+    use crate::auth::throttle::{LoginAttempt, Throttle};
+    use crate::cli::dev::DevUsers;
+    use crate::egress::EgressProxy;
+    use crate::http::extract::context::RequestContext;
+    use crate::http::routes::write::IncomingWrite;
+    use crate::net::serve::connections::Connection;
+    use crate::raft::bootstrap::Bootstrap;
+    use crate::raft::call_error::PeerCallError;
+    use crate::raft::clock_skew::CheckedClock;
+    use crate::raft::disk_space::DiskSpace;
+    use crate::raft::freshness::Freshness;
+    use crate::raft::membership::{MembershipError, MembershipManager, MembershipOutcome};
+    use crate::raft::peers::{PeerHealth, Peers};
+    use crate::raft::propose::Proposer;
+    use crate::raft::read::{ReadError, ReadPoint, Reader};
+    use crate::raft::report::Reporter;
+    use crate::raft::validate::{SchemaImpact, ValidationError, Validator};
+    use crate::raft::wire::{LocalPeer, MemberReport, MembershipAsk};
+    use crate::secrets::{KeyPath, SecretError, Secrets, Voters};
+    use crate::tasks::rotation::Rotation;
+    use crate::tasks::watch::{Change, Feed, Listener, WatchLimitExceeded, WatchLimits, WatchPermit};
+    use crate::tasks::webhooks::send::Sender;
+    use crate::telemetry::metrics::Metrics;
+    use crate::telemetry::spans::{Span, TraceIds};
+    use crate::telemetry::trace::Trace;
+    use http::HeaderMap;
+    use std::io;
+    use std::collections::BTreeMap;
+    use std::path::{Path, PathBuf};
+    use std::sync::Arc;
+    use std::time::{Duration, Instant};
+    use tokio::sync::watch;
+    use tokio_util::sync::CancellationToken;
+
+    impl Authenticator {
+        pub fn people(&self) -> Arc<ClientCa> { self.client_ca() }
+    }
+    impl Bootstrap {
+        pub async fn remember_cluster(self, stop: CancellationToken) { self.persist_cluster_id(stop).await; }
+    }
+    impl Change {
+        pub fn of(event: &AuditEvent) -> Self { Self::from_event(event) }
+    }
+    impl CheckedClock {
+        pub fn believed(&self) -> Option<Timestamp> { self.trusted_now() }
+    }
+    impl Connection {
+        pub fn is_late(&self) -> bool { self.is_over_limit() }
+        pub fn leave_place(&self) { self.release_slot(); }
+    }
+    impl DevUsers {
+        pub fn of(dir: &Path) -> anyhow::Result<Self> { Self::load(dir) }
+    }
+    impl DiskSpace {
+        pub fn of(dir: &Path, reserve: u64) -> io::Result<Self> { Self::new(dir, reserve) }
+        pub fn is_short(&self) -> bool { self.is_low() }
+        pub fn here_is_short(&self) -> bool { self.is_low_locally() }
+        pub async fn ask_others(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) { self.poll_voters(reporter, leading, stop).await; }
+    }
+    impl Feed {
+        pub fn take_place(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> { self.try_acquire_permit(principal) }
+    }
+    impl Freshness {
+        pub fn told(&self, commit: u64) { self.record_commit(commit); }
+        pub fn heard(&self, commit: u64, received_at: Instant, applied: u64) { self.record_accepted(commit, received_at, applied); }
+    }
+    impl IncomingWrite {
+        #[must_use] pub fn only_once( self) -> Self { self.without_idempotency() }
+    }
+    impl Issuers {
+        pub fn through(proxy: Option<EgressProxy>) -> Self { Self::with_proxy(proxy) }
+        pub fn remembered(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> { self.cached_login(text, now) }
+    }
+    impl LastUsed {
+        pub fn note(&self, name: &str, now: Timestamp) { self.record(name, now); }
+        pub fn of(&self, name: &str) -> Option<Timestamp> { self.get(name) }
+    }
+    impl Listener {
+        pub async fn heard(&mut self) -> bool { self.changed().await }
+    }
+    impl MembershipManager {
+        pub async fn change_here(&self, ask: &MembershipAsk, by: &str) -> Result<MembershipOutcome, MembershipError> { self.change_as_leader(ask, by).await }
+        pub fn knows(&self, id: NodeId) -> bool { self.contains(id) }
+        pub async fn tend(self, leading: watch::Receiver<bool>, stop: CancellationToken) { self.run_reconciler(leading, stop).await; }
+    }
+    impl Metrics {
+        pub fn proposed(&self, command: &'static str, result: &Result<WriteResult, ProposeError>, elapsed: Duration) -> &'static str { self.record_proposal(command, result, elapsed) }
+    }
+    impl PeerHealth {
+        pub fn answered(&self) { self.record_success(); }
+        pub fn keeps(&self, index: u64) { self.record_acked(index); }
+        pub fn failed(&self, error: &PeerCallError) { self.record_failure(error); }
+    }
+    impl Peers {
+        pub fn speaker(&self) -> &LocalPeer { self.local_node() }
+        pub fn kept_by(&self, id: NodeId) -> u64 { self.acked_index(id) }
+    }
+    impl Proposer {
+        pub async fn propose_here(&self, command: Command) -> Result<WriteResult, ProposeError> { self.propose_as_leader(command).await }
+    }
+    impl ReadPoint {
+        pub fn at_most(self, max_age: Option<Duration>) -> Result<Self, ReadError> { self.check_max_age(max_age) }
+    }
+    impl Reader {
+        pub async fn prepare(&self, consistency: Consistency) -> Result<ReadPoint, ReadError> { self.wait_for(consistency).await }
+    }
+    impl Reporter {
+        pub fn own(&self) -> MemberReport { self.local_report() }
+        pub fn kept(&self, state: &StateReader) -> BTreeMap<NodeId, u64> { self.acked_indexes(state) }
+    }
+    impl RequestContext {
+        pub async fn pausing<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> { self.without_slot(wait).await }
+        pub async fn waiting<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> { self.long_wait(wait).await }
+        pub fn leave_connection_place(&self) -> bool { self.release_connection_slot() }
+    }
+    impl Rotation {
+        pub async fn look(&self, at: Timestamp) -> Result<(), confman_store::ReadError> { self.scan(at).await }
+        pub async fn note(&self, proposer: &Proposer) { self.report_overdue(proposer).await; }
+    }
+    impl Secrets {
+        pub fn seal(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> { self.encrypt(key_path, value) }
+        pub fn open(&self, key_path: KeyPath<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> { self.decrypt(key_path, value) }
+        pub async fn follow(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) { self.reload_periodically(path, voters, stop).await; }
+    }
+    impl Sender {
+        #[must_use] pub fn through(self, proxy: Option<EgressProxy>) -> Self { self.with_proxy(proxy) }
+        #[must_use] pub fn within( self, timeout: Duration) -> Self { self.with_timeout(timeout) }
+    }
+    impl Span {
+        pub fn received(name: impl FnOnce() -> String, parent: Option<TraceIds>, attributes: &[(&'static str, &'static str)]) -> Self { Self::server(name, parent, attributes) }
+        pub fn past(&self, name: &'static str, from: Instant, to: Instant, attributes: Vec<(&'static str, String)>) { self.record_child(name, from, to, attributes); }
+    }
+    impl Throttle {
+        pub fn failed(&self, attempt: &LoginAttempt, now: Instant) { self.record_failure(attempt, now); }
+        pub fn succeeded(&self, attempt: &LoginAttempt, now: Instant) { self.record_success(attempt, now); }
+    }
+    impl Trace {
+        pub fn of(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self { Self::from_headers(headers, method, route) }
+        pub fn answer(&self, headers: &mut HeaderMap) { self.add_response_headers(headers); }
+    }
+    impl Validator {
+        #[must_use] pub fn hurried(&self) -> Self { self.inline() }
+        pub fn check_understood(&self, command: &Command) -> Result<(), Rejection> { self.check_cluster_version(command) }
+        pub fn deprecating(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> { self.deprecation_schemas(namespace) }
+        pub fn would_break(&self, path: &NamespacePath, schema: Option<&SchemaBinding>) -> Result<SchemaImpact, ValidationError> { self.schema_impact(path, schema) }
+    }
+    impl WatchLimits {
+        pub fn of(self, exceeded: WatchLimitExceeded) -> Limit { self.limit_for(exceeded) }
+    }
+}

@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 use std::sync::Arc;
 
+pub use crate::compat::egress::*;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue, Uri};
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -15,13 +16,13 @@ use tokio::net::TcpStream;
 use tower::ServiceExt as _;
 
 /// `User-Agent` of the node's requests; common firewall rules block requests without one.
-pub const AGENT: &str = concat!("confman-node/", env!("CARGO_PKG_VERSION"));
+pub const NODE_USER_AGENT: &str = concat!("confman-node/", env!("CARGO_PKG_VERSION"));
 
-const URL: &str = "CONFMAN_EGRESS_PROXY";
-const USERNAME: &str = "CONFMAN_EGRESS_PROXY_USERNAME";
-const PASSWORD: &str = "CONFMAN_EGRESS_PROXY_PASSWORD";
-const NO_PROXY: &str = "CONFMAN_EGRESS_NO_PROXY";
-const WEBHOOK_HOSTS: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
+const URL_VAR: &str = "CONFMAN_EGRESS_PROXY";
+const USERNAME_VAR: &str = "CONFMAN_EGRESS_PROXY_USERNAME";
+const PASSWORD_VAR: &str = "CONFMAN_EGRESS_PROXY_PASSWORD";
+const NO_PROXY_VAR: &str = "CONFMAN_EGRESS_NO_PROXY";
+const WEBHOOK_HOSTS_VAR: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
 
 /// What a proxy cannot reach on the node's behalf: this machine, the clouds' credential endpoints, and Services.
 const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
@@ -31,13 +32,13 @@ const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EgressError {
     /// Not `http://HOST:PORT`.
-    #[error("{URL} must be a URL like http://proxy.example.com:3128")]
+    #[error("{URL_VAR} must be a URL like http://proxy.example.com:3128")]
     Url,
     /// A password alone.
-    #[error("{PASSWORD} is set, but {USERNAME} is not")]
+    #[error("{PASSWORD_VAR} is set, but {USERNAME_VAR} is not")]
     Username,
     /// Not a DNS name.
-    #[error("{WEBHOOK_HOSTS}: {0:?} is not a name like hooks.example.com or *.example.com")]
+    #[error("{WEBHOOK_HOSTS_VAR}: {0:?} is not a name like hooks.example.com or *.example.com")]
     WebhookHost(String),
 }
 
@@ -71,16 +72,16 @@ impl EgressProxy {
             let value = variable(name)?.trim_end_matches(['\r', '\n']).to_owned();
             (!value.is_empty()).then_some(value)
         };
-        let Some(url) = variable(URL) else {
+        let Some(url) = variable(URL_VAR) else {
             return Ok(None);
         };
-        let url = proxy_url(&url, variable(USERNAME), variable(PASSWORD))?;
-        let no_proxy = format!("{ALWAYS_DIRECT},{}", variable(NO_PROXY).unwrap_or_default());
-        let hosts = variable(WEBHOOK_HOSTS).unwrap_or_default();
+        let url = parse_proxy_url(&url, variable(USERNAME_VAR), variable(PASSWORD_VAR))?;
+        let no_proxy = format!("{ALWAYS_DIRECT},{}", variable(NO_PROXY_VAR).unwrap_or_default());
+        let hosts = variable(WEBHOOK_HOSTS_VAR).unwrap_or_default();
         let hosts = hosts.split(',').map(str::trim).filter(|host| !host.is_empty());
         Ok(Some(Self(Arc::new(Settings {
             matcher: Matcher::builder().all(url.as_str()).no(&no_proxy).build(),
-            webhook_hosts: hosts.map(webhook_host).collect::<Result<_, _>>()?,
+            webhook_hosts: hosts.map(parse_webhook_host).collect::<Result<_, _>>()?,
             url,
             no_proxy,
         }))))
@@ -91,7 +92,7 @@ impl EgressProxy {
         self.0.url.as_str()
     }
 
-    /// What bypasses it, in the format of `NO_PROXY`.
+    /// What bypasses it, in the format of `NO_PROXY_VAR`.
     pub fn no_proxy(&self) -> &str {
         &self.0.no_proxy
     }
@@ -110,11 +111,11 @@ impl EgressProxy {
         self.0.webhook_hosts.iter().any(matches) && self.applies_to(name)
     }
 
-    /// A connection to `authority` (`host:port`), made with `CONNECT`.
+    /// A connection to `authority` (`host:port`), made with `CONNECT_TIMEOUT`.
     pub async fn tunnel(&self, authority: &str) -> io::Result<TcpStream> {
         let bypassed = || io::Error::other("the destination bypasses the proxy");
         let (target, proxy) = self.intercept(authority).ok_or_else(bypassed)?;
-        let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(AGENT))]);
+        let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(NODE_USER_AGENT))]);
         let mut connector = HttpConnector::new();
         connector.set_nodelay(true);
         let mut tunnel = Tunnel::new(proxy.uri().clone(), connector).with_headers(headers);
@@ -131,7 +132,7 @@ impl EgressProxy {
     }
 }
 
-fn proxy_url(text: &str, username: Option<String>, password: Option<String>) -> Result<Url, EgressError> {
+fn parse_proxy_url(text: &str, username: Option<String>, password: Option<String>) -> Result<Url, EgressError> {
     let is_plain = |url: &Url| url.scheme() == "http" && url.path() == "/" && url.query().is_none();
     let mut url = Url::parse(text).ok().filter(is_plain).ok_or(EgressError::Url)?;
     // `Url` escapes everything but the percent sign.
@@ -149,7 +150,7 @@ fn proxy_url(text: &str, username: Option<String>, password: Option<String>) -> 
     Ok(url)
 }
 
-fn webhook_host(text: &str) -> Result<String, EgressError> {
+fn parse_webhook_host(text: &str) -> Result<String, EgressError> {
     match DnsName::try_from(text.strip_prefix("*.").unwrap_or(text)) {
         Ok(_) => Ok(text.to_ascii_lowercase()),
         Err(_) => Err(EgressError::WebhookHost(text.to_owned())),
@@ -161,8 +162,8 @@ pub(crate) mod tests {
     use super::*;
 
     fn parse(variables: &[(&str, &str)]) -> Result<Option<EgressProxy>, EgressError> {
-        EgressProxy::from_variables(|wanted| {
-            let found = variables.iter().find(|(name, _)| *name == wanted);
+        EgressProxy::from_variables(|requested| {
+            let found = variables.iter().find(|(name, _)| *name == requested);
             found.map(|(_, value)| (*value).to_owned())
         })
     }
@@ -170,15 +171,15 @@ pub(crate) mod tests {
     /// A proxy that is never dialled.
     pub(crate) fn proxy(no_proxy: &str, webhook_hosts: &str) -> EgressProxy {
         let variables = [
-            (URL, "http://proxy.test:3128"),
-            (NO_PROXY, no_proxy),
-            (WEBHOOK_HOSTS, webhook_hosts),
+            (URL_VAR, "http://proxy.test:3128"),
+            (NO_PROXY_VAR, no_proxy),
+            (WEBHOOK_HOSTS_VAR, webhook_hosts),
         ];
         parse(&variables).expect("valid settings").expect("a proxy")
     }
 
     #[test]
-    fn local_and_listed_destinations_bypass_the_proxy() {
+    fn local_and_listed_destinations_bypass_proxy() {
         let proxy = proxy("corp.test, 10.0.0.0/8", "");
         for direct in [
             "localhost:80",
@@ -200,9 +201,9 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_proxy_resolves_only_the_listed_webhook_hosts() {
+    fn proxy_resolves_only_listed_webhook_hosts() {
         let proxy = proxy("direct.flows.test", "Hooks.test,*.flows.test");
-        for (name, wanted) in [
+        for (name, expected) in [
             ("hooks.test", true),
             ("a.b.flows.test", true),
             ("sub.hooks.test", false),
@@ -210,27 +211,30 @@ pub(crate) mod tests {
             ("hooks.test.other.test", false),
             ("direct.flows.test", false),
         ] {
-            assert_eq!(proxy.resolves(name), wanted, "{name}");
+            assert_eq!(proxy.resolves(name), expected, "{name}");
         }
     }
 
     #[test]
-    fn invalid_settings_are_refused_and_credentials_stay_hidden() {
-        assert!(matches!(parse(&[(URL, "")]), Ok(None)));
+    fn invalid_settings_fail_and_debug_hides_credentials() {
+        assert!(matches!(parse(&[(URL_VAR, "")]), Ok(None)));
         for url in [
             "proxy:3128",
             "socks5://proxy",
             "https://proxy",
             "http://proxy/proxy.pac",
         ] {
-            assert_eq!(parse(&[(URL, url)]).err(), Some(EgressError::Url), "{url}");
+            assert_eq!(parse(&[(URL_VAR, url)]).err(), Some(EgressError::Url), "{url}");
         }
-        let url = (URL, "http://proxy:3128");
-        assert_eq!(parse(&[url, (PASSWORD, "secret")]).err(), Some(EgressError::Username));
+        let url = (URL_VAR, "http://proxy:3128");
+        assert_eq!(
+            parse(&[url, (PASSWORD_VAR, "secret")]).err(),
+            Some(EgressError::Username)
+        );
         for host in ["*", "*test", "https://hooks.test", "10.0.0.1"] {
-            assert!(parse(&[url, (WEBHOOK_HOSTS, host)]).is_err(), "{host}");
+            assert!(parse(&[url, (WEBHOOK_HOSTS_VAR, host)]).is_err(), "{host}");
         }
-        let proxy = parse(&[url, (USERNAME, "ada"), (PASSWORD, "secret")]);
+        let proxy = parse(&[url, (USERNAME_VAR, "ada"), (PASSWORD_VAR, "secret")]);
         assert_eq!(format!("{proxy:?}"), "Ok(Some(http://proxy:3128))");
     }
 }

@@ -22,20 +22,20 @@ use confman_schema::SchemaSet;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
 
-use self::extract::call::{Call, read_problem, storage_problem};
-use self::extract::work::Places;
+use self::extract::concurrency::ConcurrencyLimiter;
+use self::extract::context::{RequestContext, read_problem, storage_problem};
 use self::response::view_cache::ViewCache;
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
-use crate::raft::disk_space::Room;
-use crate::raft::membership::Membership;
+use crate::raft::disk_space::DiskSpace;
+use crate::raft::membership::MembershipManager;
 use crate::raft::propose::Proposer;
-use crate::raft::read::{Reader, Seen};
+use crate::raft::read::{ReadPoint, Reader};
 use crate::raft::report::Reporter;
-use crate::raft::validate::Judge;
-use crate::secrets::{Place, Secrets};
+use crate::raft::validate::Validator;
+use crate::secrets::{KeyPath, Secrets};
 use crate::shares::Shares;
 use crate::tasks::backup::Backups;
 use crate::tasks::rotation::Rotation;
@@ -43,9 +43,10 @@ use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 
 // Paths of 0.1.0.
+pub use crate::compat::http::*;
 #[doc(hidden)]
 pub use {
-    self::extract::{body, call, cursor, named, work},
+    self::extract::{body, concurrency, context, cursor, path_target},
     self::middleware::login,
     self::response::{negotiate, render, reply},
     self::router as entrance,
@@ -68,15 +69,15 @@ pub struct App {
     /// The Raft, for its status only.
     pub raft: Raft,
     /// Schemas and sealing keys.
-    pub judge: Judge,
+    pub judge: Validator,
     /// What the members say of themselves.
     pub reporter: Reporter,
     /// Who is a member.
-    pub membership: Membership,
+    pub membership: MembershipManager,
     /// Backups of the cluster.
     pub backups: Backups,
     /// Room on the volume.
-    pub room: Room,
+    pub room: DiskSpace,
     /// Sizes for the metrics.
     pub stats: StoreStats,
     /// Who is let in.
@@ -86,9 +87,9 @@ pub struct App {
     /// Counters.
     pub metrics: Metrics,
     /// Requests that may be at work at once on the public port.
-    pub public_places: Arc<Places>,
+    pub public_places: Arc<ConcurrencyLimiter>,
     /// The same of the internal port, so that clients never keep the operator out.
-    pub internal_places: Arc<Places>,
+    pub internal_places: Arc<ConcurrencyLimiter>,
     /// Bytes of large bodies that may be in memory at once, by who sends them.
     pub bodies: Shares<Principal>,
     /// Rendered effective views.
@@ -108,12 +109,16 @@ pub struct App {
 impl App {
     /// Waits until the local state is as fresh as `call` asks. For an index that may never come waits only who may read
     /// by all that is committed now; whoever may not is let through to be refused by the handler.
-    pub(crate) async fn fresh_for(&self, call: &Call, may_read: impl Fn(&Namespaces) -> bool) -> Result<Seen, Problem> {
-        let (wanted, max_age) = (call.consistency()?, call.max_age()?);
+    pub(crate) async fn wait_for_consistency(
+        &self,
+        ctx: &RequestContext,
+        may_read: impl Fn(&Namespaces) -> bool,
+    ) -> Result<ReadPoint, Problem> {
+        let (requested, max_age) = (ctx.consistency()?, ctx.max_age()?);
         let may_read = || may_read(&self.reader.state().namespaces());
         let prepare = async |consistency| {
-            let seen = self.reader.prepare(consistency).await;
-            seen.map_err(|error| read_problem(&error))
+            let read_point = self.reader.wait_for(consistency).await;
+            read_point.map_err(|error| read_problem(&error))
         };
         let reached = |index| {
             self.reader
@@ -121,37 +126,37 @@ impl App {
                 .applied()
                 .is_some_and(|applied| applied.index >= index)
         };
-        let seen = match wanted {
+        let read_point = match requested {
             // A role may be as new as the index is, and not be known here yet.
             Consistency::AtLeast(_) if !may_read() => {
-                let seen = prepare(Consistency::Linearizable).await?;
+                let read_point = prepare(Consistency::Linearizable).await?;
                 if may_read() {
-                    Box::pin(call.waiting(prepare(wanted))).await
+                    Box::pin(ctx.long_wait(prepare(requested))).await
                 } else {
-                    Ok(seen)
+                    Ok(read_point)
                 }
             }
             // On the heap: reads that do not wait carry no room for it.
-            Consistency::AtLeast(index) if !reached(index) => Box::pin(call.waiting(prepare(wanted))).await,
-            Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => prepare(wanted).await,
+            Consistency::AtLeast(index) if !reached(index) => Box::pin(ctx.long_wait(prepare(requested))).await,
+            Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => prepare(requested).await,
         }?;
-        seen.at_most(max_age).map_err(|error| read_problem(&error))
+        read_point.check_max_age(max_age).map_err(|error| read_problem(&error))
     }
 
     /// Waits until the local state has everything that was acknowledged before this call.
-    pub(crate) async fn caught_up(&self) -> Result<Seen, Problem> {
-        let seen = self.reader.prepare(Consistency::Linearizable).await;
-        seen.map_err(|error| read_problem(&error))
+    pub(crate) async fn read_barrier(&self) -> Result<ReadPoint, Problem> {
+        let read_point = self.reader.wait_for(Consistency::Linearizable).await;
+        read_point.map_err(|error| read_problem(&error))
     }
 
     /// What the schemas say about a key now.
-    pub(crate) fn rules(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<KeyRules, Problem> {
+    pub(crate) fn key_rules(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<KeyRules, Problem> {
         Ok(self.schemas(namespace)?.key_rules(key.as_str()))
     }
 
     /// The schemas of a namespace that exists, if they deprecate some key. One that cannot be read keeps nobody from a value.
-    pub(crate) fn deprecating(&self, namespace: &NamespacePath) -> SchemaSet {
-        self.judge.deprecating(namespace).unwrap_or_else(|error| {
+    pub(crate) fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
+        self.judge.deprecation_schemas(namespace).unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
             SchemaSet::default()
         })
@@ -169,51 +174,51 @@ impl App {
     }
 
     /// `version` as readers see it: its value as it was before it was sealed.
-    pub(crate) fn open(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
-        if let Some(value) = unsealed(self.judge.secrets(), &version)? {
+    pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
+        if let Some(value) = decrypt_value(self.judge.secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
         }
         Ok(version)
     }
 
     /// Reads many rows of one state on a thread of its own: those that serve everybody else must not wait for a disk.
-    pub(crate) async fn list<T: Send + 'static>(
+    pub(crate) async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&SnapshotView<'_>) -> Result<T, confman_store::ReadError> + Send + 'static,
     ) -> Result<T, Problem> {
         let state = self.reader.state().clone();
-        let listed = off_thread(move || state.read(read)).await?;
+        let listed = run_blocking(move || state.read(read)).await?;
         listed.map_err(|error| storage_problem(&error))
     }
 }
 
 /// Opens the value of `version`, if it is sealed.
-pub(crate) fn open(secrets: &Secrets, mut version: Version) -> Result<Version, Problem> {
-    if let Some(value) = unsealed(secrets, &version)? {
+pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result<Version, Problem> {
+    if let Some(value) = decrypt_value(secrets, &version)? {
         version.value = Some(value);
     }
     Ok(version)
 }
 
 /// The value of `version` as it was before it was sealed; none if it is not.
-fn unsealed(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>, Problem> {
-    let Some(sealed) = version.value.as_ref().filter(|value| value.is_sealed()) else {
+fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>, Problem> {
+    let Some(encrypted) = version.value.as_ref().filter(|value| value.is_sealed()) else {
         return Ok(None);
     };
-    let place = Place {
+    let location = KeyPath {
         namespace: &version.namespace,
         key: &version.key,
     };
-    secrets.open(place, sealed).map(Some).map_err(|error| {
+    secrets.decrypt(location, encrypted).map(Some).map_err(|error| {
         tracing::error!(%error, "a secret value cannot be decrypted");
         Problem::new(ProblemType::Internal, error.to_string())
     })
 }
 
 /// Does what takes long on a thread of its own.
-pub(crate) async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))
+pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+    let result = tokio::task::spawn_blocking(work).await;
+    result.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))
 }
 
 /// The handlers' shared view of the node.

@@ -11,7 +11,7 @@ use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let done = match Args::parse().command {
+    let result = match Args::parse().command {
         Command::Run(args) => run::run(args),
         Command::Dev(args) => dev::run(args),
         Command::Keys(args) => keys::run(&args),
@@ -21,5 +21,5 @@ fn main() -> ExitCode {
         Command::Recover(args) => recover::recover(&args),
         Command::Healthcheck(args) => healthcheck::run(&args),
     };
-    run::exit_code(done)
+    run::exit_code(result)
 }

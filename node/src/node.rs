@@ -2,10 +2,10 @@
 
 mod authentication;
 mod background;
+mod components;
 mod error;
 mod listeners;
 mod options;
-mod parts;
 mod ports;
 mod start;
 
@@ -18,15 +18,15 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::http::SharedApp;
-use crate::raft::{Raft, handover};
+use crate::raft::{Raft, leader_transfer};
 
 pub use error::StartError;
 pub use options::{ApiKeySource, NodeOptions};
 
 /// Longest time that open requests may take once the node stops.
-const DRAIN: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for tasks that have been told to stop.
-const SETTLE: Duration = Duration::from_secs(3);
+const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Where a running node listens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,18 +48,18 @@ pub struct Node {
     raft: Raft,
     log: LogStore,
     fault: FaultHandle,
-    clients: Tasks,
-    background: Tasks,
+    clients: TaskGroup,
+    background: TaskGroup,
 }
 
 /// Tasks that stop together.
 #[derive(Clone, Default)]
-struct Tasks {
+struct TaskGroup {
     tracker: TaskTracker,
     stop: CancellationToken,
 }
 
-impl Tasks {
+impl TaskGroup {
     /// Tells them to stop and waits up to `limit`.
     async fn stop(&self, limit: Duration) {
         self.stop.cancel();
@@ -109,12 +109,12 @@ impl Node {
     pub async fn stop(self) {
         self.app.stopping.cancel();
         // Without a successor it stops all the same.
-        handover::hand_over(&self.raft, |_| true).await;
-        self.clients.stop(DRAIN).await;
+        leader_transfer::transfer_leadership(&self.raft, |_| true).await;
+        self.clients.stop(DRAIN_TIMEOUT).await;
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "raft did not stop cleanly");
         }
-        self.background.stop(SETTLE).await;
+        self.background.stop(TASK_STOP_TIMEOUT).await;
         if let Err(error) = self.log.close().await {
             tracing::error!(%error, "the log was not closed cleanly");
         }

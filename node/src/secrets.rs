@@ -4,7 +4,7 @@
 //! Envelope of a sealed value: 12 bytes of nonce, the AES-256-GCM ciphertext, 16 bytes of tag. The place of the value
 //! (namespace and key) and its type are authenticated with it, so that an envelope moved elsewhere does not open.
 
-mod follow;
+mod reload;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,7 +19,8 @@ use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 
-pub use self::follow::Voters;
+pub use self::reload::Voters;
+pub use crate::compat::secrets::*;
 
 /// Most keys in the file: the one that seals, and those that only open.
 const MAX_KEYS: usize = 16;
@@ -73,7 +74,7 @@ pub enum SecretError {
     NoRandomness,
 }
 
-struct SealingKey {
+struct EncryptionKey {
     cipher: LessSafeKey,
     digest_key: hmac::Key,
 }
@@ -81,29 +82,29 @@ struct SealingKey {
 /// The sealing keys of a node, as its file has them now; all nodes have the same. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Secrets {
-    keys: Arc<ArcSwapOption<Keys>>,
+    keys: Arc<ArcSwapOption<EncryptionKeySet>>,
 }
 
-struct Keys {
+struct EncryptionKeySet {
     /// In the order of the file; at least one.
     names: Vec<String>,
     /// Name of the key that seals.
     current: String,
-    by_name: BTreeMap<String, SealingKey>,
+    by_name: BTreeMap<String, EncryptionKey>,
     /// Digest of the file.
     fingerprint: Digest,
 }
 
 /// Where a value stands.
 #[derive(Clone, Copy)]
-pub struct Place<'a> {
+pub struct KeyPath<'a> {
     /// Namespace of the key.
     pub namespace: &'a NamespacePath,
     /// The key.
     pub key: &'a ConfigKey,
 }
 
-impl Keys {
+impl EncryptionKeySet {
     /// Reads `path`: lines of `NAME:BASE64`, the first seals, all open.
     fn read(path: &Path) -> Result<Self, KeysError> {
         let failed = |source| KeysError::Read {
@@ -135,7 +136,7 @@ impl Keys {
         })
     }
 
-    fn current(&self) -> Result<(&str, &SealingKey), SecretError> {
+    fn current(&self) -> Result<(&str, &EncryptionKey), SecretError> {
         let key = self.by_name.get(&self.current).ok_or(SecretError::NoKey)?;
         Ok((&self.current, key))
     }
@@ -160,12 +161,12 @@ impl Secrets {
             .map_or_else(Vec::new, |keys| keys.names.clone())
     }
 
-    fn keys(&self) -> Result<Arc<Keys>, SecretError> {
+    fn keys(&self) -> Result<Arc<EncryptionKeySet>, SecretError> {
         self.keys.load_full().ok_or(SecretError::NoKey)
     }
 
     /// `value` sealed under the current key. References stay as they are.
-    pub fn seal(&self, place: Place<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
+    pub fn encrypt(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.is_sealed() {
             return Ok(value);
         }
@@ -173,12 +174,12 @@ impl Secrets {
         let (name, key) = keys.current()?;
         let mut nonce = [0; NONCE_LEN];
         getrandom::fill(&mut nonce).map_err(|_| SecretError::NoRandomness)?;
-        let associated = Aad::from(associated(place, value.value_type()));
-        let mut sealed = value.canonical_bytes().to_vec();
+        let aad = Aad::from(associated_data(key_path, value.value_type()));
+        let mut ciphertext = value.canonical_bytes().to_vec();
         key.cipher
-            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), associated, &mut sealed)
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), aad, &mut ciphertext)
             .map_err(|_| SecretError::Damaged)?;
-        let envelope = [nonce.as_slice(), &sealed].concat();
+        let envelope = [nonce.as_slice(), &ciphertext].concat();
         let digest = keyed_digest(key, &value);
         value
             .with_envelope(envelope, name, digest)
@@ -197,30 +198,30 @@ impl Secrets {
     }
 
     /// The plain value; one that is not sealed as it is.
-    pub fn open(&self, place: Place<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> {
+    pub fn decrypt(&self, key_path: KeyPath<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> {
         let Some(protection) = value.protection().filter(|protection| protection.is_sealed) else {
             return Ok(value.clone());
         };
         let keys = self.keys()?;
         let key = keys.by_name.get(&protection.key_id).ok_or(SecretError::UnknownKey)?;
-        let (nonce, sealed) = value
+        let (nonce, ciphertext) = value
             .canonical_bytes()
             .split_first_chunk::<NONCE_LEN>()
             .ok_or(SecretError::Damaged)?;
-        let associated = Aad::from(associated(place, value.value_type()));
-        let mut sealed = sealed.to_vec();
+        let aad = Aad::from(associated_data(key_path, value.value_type()));
+        let mut ciphertext = ciphertext.to_vec();
         let plain = key
             .cipher
-            .open_in_place(Nonce::assume_unique_for_key(*nonce), associated, &mut sealed)
+            .open_in_place(Nonce::assume_unique_for_key(*nonce), aad, &mut ciphertext)
             .map_err(|_| SecretError::Damaged)?;
         ConfigValue::from_stored(value.value_type(), plain.to_vec()).map_err(|_| SecretError::Damaged)
     }
 }
 
-fn parse_line(line: &str) -> Option<(String, SealingKey)> {
+fn parse_line(line: &str) -> Option<(String, EncryptionKey)> {
     let (name, text) = line.split_once(':')?;
-    let word = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    if !(1..=64).contains(&name.len()) || !name.bytes().all(word) {
+    let is_name_char = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
+    if !(1..=64).contains(&name.len()) || !name.bytes().all(is_name_char) {
         return None;
     }
     let key = STANDARD.decode(text).ok()?;
@@ -228,22 +229,22 @@ fn parse_line(line: &str) -> Option<(String, SealingKey)> {
     let derived = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), b"confman.io/digest-key/v1");
     Some((
         name.to_owned(),
-        SealingKey {
+        EncryptionKey {
             cipher: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).ok()?),
             digest_key: hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref()),
         },
     ))
 }
 
-fn associated(place: Place<'_>, value_type: ValueType) -> Vec<u8> {
+fn associated_data(key_path: KeyPath<'_>, value_type: ValueType) -> Vec<u8> {
     format!(
         "confman.io/sealed/v1\n{}\n{value_type}",
-        place.namespace.join(place.key)
+        key_path.namespace.join(key_path.key)
     )
     .into_bytes()
 }
 
-fn keyed_digest(key: &SealingKey, value: &ConfigValue) -> Digest {
+fn keyed_digest(key: &EncryptionKey, value: &ConfigValue) -> Digest {
     let mut context = hmac::Context::with_key(&key.digest_key);
     context.update(value.value_type().to_string().as_bytes());
     context.update(&[0]);
@@ -262,38 +263,40 @@ mod tests {
 
     fn secrets(text: &str) -> Secrets {
         let secrets = Secrets::default();
-        secrets.keys.store(Some(Arc::new(Keys::parse(text).expect("keys"))));
+        secrets
+            .keys
+            .store(Some(Arc::new(EncryptionKeySet::parse(text).expect("keys"))));
         secrets
     }
 
-    fn place(key: &str) -> (NamespacePath, ConfigKey) {
+    fn namespace_and_key(key: &str) -> (NamespacePath, ConfigKey) {
         let namespace = NamespacePath::parse("/payments").expect("a path");
         (namespace, ConfigKey::parse(key).expect("a key"))
     }
 
     #[test]
-    fn a_sealed_value_opens_in_its_place_and_nowhere_else() {
+    fn encrypted_value_decrypts_only_at_its_key_path() {
         let secrets = secrets(OLD);
-        let (namespace, key) = place("token");
-        let at = Place {
+        let (namespace, key) = namespace_and_key("token");
+        let at = KeyPath {
             namespace: &namespace,
             key: &key,
         };
         let plain = ConfigValue::from_text("hunter2").expect("a value");
-        let sealed = secrets.seal(at, plain.clone()).expect("it seals");
+        let sealed = secrets.encrypt(at, plain.clone()).expect("it seals");
         let bytes = sealed.canonical_bytes();
         assert!(
             !bytes.windows(7).any(|window| window == b"hunter2"),
             "nothing of it is left"
         );
-        assert_eq!(secrets.open(at, &sealed), Ok(plain.clone()));
-        let (_, other) = place("other");
-        let elsewhere = Place {
+        assert_eq!(secrets.decrypt(at, &sealed), Ok(plain.clone()));
+        let (_, other) = namespace_and_key("other");
+        let elsewhere = KeyPath {
             namespace: &namespace,
             key: &other,
         };
-        assert_eq!(secrets.open(elsewhere, &sealed), Err(SecretError::Damaged));
-        let again = secrets.seal(at, plain.clone()).expect("it seals");
+        assert_eq!(secrets.decrypt(elsewhere, &sealed), Err(SecretError::Damaged));
+        let again = secrets.encrypt(at, plain.clone()).expect("it seals");
         assert_ne!(again.canonical_bytes(), bytes, "each time another envelope");
         assert_eq!(again.digest(), sealed.digest(), "of the same value");
         assert_ne!(
@@ -304,26 +307,26 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_key_sealed_opens_while_that_key_is_kept() {
+    fn old_value_decrypts_while_old_key_is_listed() {
         let before = secrets(OLD);
         let both = secrets(&format!("{NEW}\n{OLD}\n"));
         let after = secrets(NEW);
-        let (namespace, key) = place("token");
-        let at = Place {
+        let (namespace, key) = namespace_and_key("token");
+        let at = KeyPath {
             namespace: &namespace,
             key: &key,
         };
         let plain = ConfigValue::from_json_text("{\"a\":1}").expect("a value");
-        let sealed = before.seal(at, plain.clone()).expect("it seals");
-        assert_eq!(both.open(at, &sealed), Ok(plain.clone()));
-        assert_eq!(after.open(at, &sealed), Err(SecretError::UnknownKey));
-        assert_eq!(Secrets::default().open(at, &sealed), Err(SecretError::NoKey));
-        let renewed = both.seal(at, plain.clone()).expect("it seals");
-        assert_eq!(after.open(at, &renewed), Ok(plain));
+        let sealed = before.encrypt(at, plain.clone()).expect("it seals");
+        assert_eq!(both.decrypt(at, &sealed), Ok(plain.clone()));
+        assert_eq!(after.decrypt(at, &sealed), Err(SecretError::UnknownKey));
+        assert_eq!(Secrets::default().decrypt(at, &sealed), Err(SecretError::NoKey));
+        let renewed = both.encrypt(at, plain.clone()).expect("it seals");
+        assert_eq!(after.decrypt(at, &renewed), Ok(plain));
     }
 
     #[test]
-    fn a_file_that_is_no_list_of_keys_is_refused_without_a_word_of_it() {
+    fn invalid_key_file_is_rejected_without_leaking_content() {
         for bad in [
             "",
             "\n",
@@ -332,7 +335,7 @@ mod tests {
             "a b:AAAA",
             &format!("{OLD}\n{OLD}"),
         ] {
-            let error = Keys::parse(bad).err().expect("refused").to_string();
+            let error = EncryptionKeySet::parse(bad).err().expect("refused").to_string();
             assert!(!error.contains("AAEC"), "{error}");
         }
     }

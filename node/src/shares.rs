@@ -12,11 +12,11 @@ use tokio::sync::Notify;
 
 /// What is shared between `K`s. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Shares<K: Ord>(Arc<Mutex<Taken<K>>>, Arc<Notify>);
+pub struct Shares<K: Ord>(Arc<Mutex<Usage<K>>>, Arc<Notify>);
 
 #[derive(Debug)]
-struct Taken<K: Ord> {
-    all: usize,
+struct Usage<K: Ord> {
+    total: usize,
     free: usize,
     by_holder: BTreeMap<K, usize>,
     /// Those of one holder wait in order; only the first one competes with other holders.
@@ -37,21 +37,21 @@ pub enum Quota {
 /// A part of it, free again when it is dropped.
 #[derive(Debug)]
 pub struct Share<K: Ord> {
-    of: Shares<K>,
+    pool: Shares<K>,
     holder: K,
     amount: usize,
 }
 
 impl<K: Ord + Clone> Shares<K> {
     /// `all` of it is free.
-    pub fn new(all: usize) -> Self {
-        let taken = Taken {
-            all,
-            free: all,
+    pub fn new(total: usize) -> Self {
+        let usage = Usage {
+            total,
+            free: total,
             by_holder: BTreeMap::new(),
             queues: BTreeMap::new(),
         };
-        Self(Arc::new(Mutex::new(taken)), Arc::default())
+        Self(Arc::new(Mutex::new(usage)), Arc::default())
     }
 
     /// `amount` of it for `holder`; none if they would have more than is free.
@@ -68,35 +68,35 @@ impl<K: Ord + Clone> Shares<K> {
         };
         let _first = queue.lock().await;
         loop {
-            let returned = self.1.notified();
+            let released = self.1.notified();
             if let Some(share) = self.take(holder.clone(), amount) {
                 return share;
             }
-            returned.await;
+            released.await;
         }
     }
 
     /// How much there is.
     pub fn total(&self) -> usize {
-        self.0.lock().all
+        self.0.lock().total
     }
 
     /// `amount` of it for `holder`, if it is free and within `quota`.
     pub fn take_within(&self, quota: Quota, holder: K, amount: usize) -> Option<Share<K>> {
-        let mut taken = self.0.lock();
-        let own = taken.by_holder.get(&holder).copied().unwrap_or(0);
-        let most = match quota {
-            Quota::Fair => taken.free,
-            Quota::AtMost(most) => most,
+        let mut usage = self.0.lock();
+        let held = usage.by_holder.get(&holder).copied().unwrap_or(0);
+        let limit = match quota {
+            Quota::Fair => usage.free,
+            Quota::AtMost(limit) => limit,
             Quota::Unlimited => usize::MAX,
         };
-        if amount > taken.free || own.saturating_add(amount) > most {
+        if amount > usage.free || held.saturating_add(amount) > limit {
             return None;
         }
-        taken.free -= amount;
-        taken.by_holder.insert(holder.clone(), own + amount);
+        usage.free -= amount;
+        usage.by_holder.insert(holder.clone(), held + amount);
         Some(Share {
-            of: self.clone(),
+            pool: self.clone(),
             holder,
             amount,
         })
@@ -104,26 +104,26 @@ impl<K: Ord + Clone> Shares<K> {
 
     /// How much is not free.
     pub fn taken(&self) -> usize {
-        let taken = self.0.lock();
-        taken.all - taken.free
+        let usage = self.0.lock();
+        usage.total - usage.free
     }
 }
 
 impl<K: Ord> Share<K> {
     /// Returns what it has beyond `amount`.
     pub fn shrink_to(&mut self, amount: usize) {
-        let returned = self.amount.saturating_sub(amount);
-        self.amount -= returned;
-        let mut taken = self.of.0.lock();
-        taken.free += returned;
-        if let Some(own) = taken.by_holder.get_mut(&self.holder) {
-            *own -= returned;
-            if *own == 0 {
-                taken.by_holder.remove(&self.holder);
+        let released = self.amount.saturating_sub(amount);
+        self.amount -= released;
+        let mut usage = self.pool.0.lock();
+        usage.free += released;
+        if let Some(held) = usage.by_holder.get_mut(&self.holder) {
+            *held -= released;
+            if *held == 0 {
+                usage.by_holder.remove(&self.holder);
             }
         }
-        drop(taken);
-        self.of.1.notify_waiters();
+        drop(usage);
+        self.pool.1.notify_waiters();
     }
 }
 
@@ -141,14 +141,14 @@ mod tests {
 
     use super::*;
 
-    fn greedy(shares: &Shares<u8>, holder: u8) -> Vec<Share<u8>> {
+    fn take_all(shares: &Shares<u8>, holder: u8) -> Vec<Share<u8>> {
         std::iter::from_fn(|| shares.take(holder, 1)).collect()
     }
 
     #[test]
-    fn who_takes_all_they_get_leaves_some_for_others() {
+    fn greedy_holder_leaves_capacity_for_others() {
         let shares = Shares::new(1024);
-        let held: Vec<_> = (1..=9).map(|holder| greedy(&shares, holder)).collect();
+        let held: Vec<_> = (1..=9).map(|holder| take_all(&shares, holder)).collect();
         assert_eq!(held[0].len(), 512);
         assert!(
             held.iter().all(|held| !held.is_empty()),
@@ -158,11 +158,11 @@ mod tests {
         drop(held);
         assert_eq!(shares.taken(), 0);
         assert!(shares.0.lock().by_holder.is_empty(), "nobody is remembered");
-        assert_eq!(greedy(&shares, 1).len(), 512);
+        assert_eq!(take_all(&shares, 1).len(), 512);
     }
 
     #[tokio::test]
-    async fn a_holder_waits_in_order_and_keeps_nobody_else_waiting() {
+    async fn waiters_queue_per_holder_without_blocking_others() {
         let shares = Shares::new(100);
         let held = shares.take(1, 50);
         let (mut first, mut second) = (pin!(shares.take_when_free(1, 60)), pin!(shares.take_when_free(1, 1)));
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_share_that_shrinks_admits_a_waiter() {
+    async fn shrinking_share_admits_waiter() {
         let shares = Shares::new(100);
         let mut held = shares.take(1, 50).expect("half is free");
         let mut waiter = pin!(shares.take_when_free(1, 30));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_part_counts_as_much() {
+    fn large_share_counts_by_amount() {
         let shares = Shares::new(100);
         assert!(shares.take(1, 101).is_none());
         let half = shares.take(1, 50);

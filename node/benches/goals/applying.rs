@@ -10,7 +10,7 @@ use confman_core::namespace::{Governance, NamespaceSettings, SchemaBinding, Work
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, PutNamespace};
 use confman_core::value::ConfigValue;
-use confman_node::raft::validate::Judge;
+use confman_node::raft::validate::Validator;
 use confman_node::secrets::Secrets;
 use confman_node::time::now;
 use confman_store::types::{CommittedLeaderId, Entry, LogId};
@@ -19,13 +19,13 @@ use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine as _;
 
 /// Writes that are committed together.
-const TOGETHER: u64 = 64;
+const BATCH_SIZE: u64 = 64;
 const BATCHES: u64 = 1_001;
 const KEYS: u64 = 1_000;
 
 /// A leader that validates and applies what it is given, on a real store.
 pub(super) struct Replica {
-    judge: Judge,
+    validator: Validator,
     state: StateReader,
     state_machine: StateMachine,
     runtime: tokio::runtime::Runtime,
@@ -34,23 +34,23 @@ pub(super) struct Replica {
 }
 
 /// The time of one write of 256 bytes, for each of many batches, under a schema.
-pub(super) fn times() -> Vec<Duration> {
+pub(super) fn measure_apply() -> Vec<Duration> {
     let mut replica = Replica::new();
     let namespace = NamespacePath::parse("/bench").expect("a path");
     let schema = r#"{"additionalProperties":{"type":"string"}}"#;
-    replica.apply(vec![create(&namespace, Some(schema.to_owned()))]);
+    replica.apply(vec![create_namespace(&namespace, Some(schema.to_owned()))]);
     let key = |number: u64| format!("key-{:06}", number % KEYS);
     let write = |number: u64| put(&namespace, &key(number), &format!("{number:0>256}"));
-    let batch = |batch: u64| (batch * TOGETHER..(batch + 1) * TOGETHER).map(write).collect();
+    let batch = |batch: u64| (batch * BATCH_SIZE..(batch + 1) * BATCH_SIZE).map(write).collect();
     // Every key has a version before anything counts.
-    let warm_up = KEYS / TOGETHER + 1;
+    let warm_up = KEYS / BATCH_SIZE + 1;
     for number in 0..warm_up {
         replica.apply(batch(number));
     }
-    let count = u32::try_from(TOGETHER).expect("a small number");
+    let count = u32::try_from(BATCH_SIZE).expect("a small number");
     let times = (warm_up..warm_up + BATCHES).map(|number| replica.apply(batch(number)) / count);
     let times = times.collect();
-    let writes = (warm_up + BATCHES) * TOGETHER;
+    let writes = (warm_up + BATCHES) * BATCH_SIZE;
     assert_eq!(
         replica.version(&namespace, &key(0)),
         writes.div_ceil(KEYS),
@@ -65,7 +65,7 @@ impl Replica {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(directory.path(), &confman_store::Options::default()).expect("the store opens");
         let mut replica = Self {
-            judge: Judge::new(store.reader.clone(), Secrets::default()),
+            validator: Validator::new(store.reader.clone(), Secrets::default()),
             state: store.reader,
             state_machine: store.state_machine,
             runtime: tokio::runtime::Builder::new_current_thread()
@@ -86,10 +86,10 @@ impl Replica {
 
     pub(super) fn commit(&mut self, entries: Vec<Entry>) -> Duration {
         let entries = futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))));
-        let began = Instant::now();
+        let started = Instant::now();
         let applied = self.runtime.block_on(self.state_machine.apply(entries));
         applied.expect("the state can be written");
-        began.elapsed()
+        started.elapsed()
     }
 
     /// The number of the live version of a key.
@@ -101,7 +101,7 @@ impl Replica {
     pub(super) fn validate(&mut self, command: Command) -> Entry {
         self.index += 1;
         let mut command = command;
-        self.judge.prepare(&mut command).expect("the command is judged");
+        self.validator.prepare(&mut command).expect("the command is judged");
         let proposal = Proposal {
             proposed_at: now(),
             trace_id: Some("4bf92f3577b34da6a3ce929d0e0e4736".to_owned()),
@@ -140,7 +140,7 @@ fn initialise() -> Command {
     })
 }
 
-pub(super) fn create(path: &NamespacePath, schema: Option<String>) -> Command {
+pub(super) fn create_namespace(path: &NamespacePath, schema: Option<String>) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: admin(),
         path: path.clone(),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use confman_core::ids::NamespacePath;
 use serde_json::json;
 
-use crate::applying::{Replica, create, put};
+use crate::applying::{Replica, create_namespace, put};
 
 const SCHEMAS: usize = 50;
 /// Keys of the parent, and of each descendant.
@@ -14,28 +14,31 @@ const OWN_KEYS: usize = 10;
 const WRITES: usize = 31;
 
 /// The time of each write.
-pub(super) struct Times {
+pub(super) struct WriteTimings {
     pub(super) validation: Vec<Duration>,
     pub(super) apply: Vec<Duration>,
 }
 
 /// Writes one key that all `descendants` inherit. Each binds one of 50 schemas; an `is_cross_key` one sees its whole view.
-pub(super) fn times(descendants: usize, is_cross_key: bool) -> Times {
+pub(super) fn measure_inherited_write(descendants: usize, is_cross_key: bool) -> WriteTimings {
     let mut replica = Replica::new();
     let path = |text: &str| NamespacePath::parse(text).expect("a path");
     let (parent, key) = (path("/parent"), |number: usize| format!("key-{number}"));
-    replica.apply(vec![create(&parent, None)]);
+    replica.apply(vec![create_namespace(&parent, None)]);
     replica.apply((0..INHERITED_KEYS).map(|it| put(&parent, &key(it), "v")).collect());
     for number in 0..descendants {
         let child = path(&format!("/parent/child-{number}"));
-        replica.apply(vec![create(&child, Some(schema(number % SCHEMAS, is_cross_key)))]);
+        replica.apply(vec![create_namespace(
+            &child,
+            Some(schema(number % SCHEMAS, is_cross_key)),
+        )]);
         replica.apply((1..=OWN_KEYS).map(|it| put(&child, &key(it), "own")).collect());
     }
     let (mut validation, mut apply) = (Vec::new(), Vec::new());
     for number in 0..WRITES {
-        let began = Instant::now();
+        let started = Instant::now();
         let entry = replica.validate(put(&parent, &key(0), &number.to_string()));
-        validation.push(began.elapsed());
+        validation.push(started.elapsed());
         apply.push(replica.commit(vec![entry]));
     }
     assert_eq!(
@@ -50,7 +53,7 @@ pub(super) fn times(descendants: usize, is_cross_key: bool) -> Times {
         1 + WRITES as u64,
         "the strictest schema refuses a longer value"
     );
-    Times { validation, apply }
+    WriteTimings { validation, apply }
 }
 
 fn schema(number: usize, is_cross_key: bool) -> String {

@@ -14,8 +14,8 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, Governance};
 use confman_core::principal::{Actor, Principal};
 use confman_core::value::ConfigValue;
-use confman_node::auth::access::{Namespaces, may};
-use confman_node::auth::known::Known;
+use confman_node::auth::access::{Namespaces, is_allowed};
+use confman_node::auth::caller::AuthenticatedCaller;
 use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
 use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
@@ -23,16 +23,20 @@ use serde_json::{Map, Value, json};
 /// How often a batch is timed.
 const BATCHES: usize = 301;
 /// How long a batch lasts at least: the clock's own cost does not count then.
-const BATCH: Duration = Duration::from_millis(2);
+const MIN_BATCH_DURATION: Duration = Duration::from_millis(2);
 
 fn main() {
-    validation();
-    permission("4 namespaces deep, 5 groups", 4, 5);
-    permission("16 namespaces deep, 64 groups", 16, 64);
+    bench_validation();
+    bench_permission("4 namespaces deep, 5 groups", 4, 5);
+    bench_permission("16 namespaces deep, 64 groups", 16, 64);
     let goal = Duration::from_micros(15);
-    report("a committed write of 256 bytes, applied", goal, applying::times());
+    report(
+        "a committed write of 256 bytes, applied",
+        goal,
+        applying::measure_apply(),
+    );
     for (count, is_cross_key) in [250, 1_000, 4_000].into_iter().flat_map(|it| [(it, false), (it, true)]) {
-        let times = descendants::times(count, is_cross_key);
+        let times = descendants::measure_inherited_write(count, is_cross_key);
         let kind = if is_cross_key { "cross-key" } else { "per-key" };
         let what = format!("a write above {count} namespaces with 50 {kind} schemas");
         let goal = Duration::from_micros(200 * count as u64);
@@ -42,21 +46,21 @@ fn main() {
 }
 
 /// A new value of a key becomes JSON, its schema comes from the cache, and the change is judged.
-fn validation() {
+fn bench_validation() {
     let (cache, schema, text) = (SchemaCache::default(), schema(), value());
     let digest = Digest::of(schema.as_bytes());
     let key = ConfigKey::parse("sites").expect("a key");
     let value = ConfigValue::from_json_text(&text).expect("a value");
     let before = NamespaceObject::default();
-    let judge = || {
+    let validate = || {
         let schema = cache.get(digest, &schema).expect("the schema is accepted");
         let after = before.with_change(&key, Some(SchemaValue::from_value(black_box(&value))));
         SchemaSet::new(vec![schema]).validate_change(&before, &after, &key)
     };
-    assert!(judge().is_empty(), "the value satisfies the schema");
+    assert!(validate().is_empty(), "the value satisfies the schema");
     let (lines, bytes) = (schema.lines().count(), text.len());
     let what = format!("validation, {bytes} bytes by {lines} lines");
-    measure(&what, Duration::from_micros(100), || drop(black_box(judge())));
+    measure(&what, Duration::from_micros(100), || drop(black_box(validate())));
 }
 
 /// A schema of about 200 lines: eleven kinds of settings with several rules each.
@@ -94,7 +98,7 @@ fn setting_name(number: u32) -> String {
 
 /// One question by somebody in `groups` groups, answered by the namespaces in memory: nearest to root, nothing cut, and
 /// only the last subject of all gives the role.
-fn permission(what: &str, depth: usize, groups: usize) {
+fn bench_permission(what: &str, depth: usize, groups: usize) {
     let path = |length: usize| match length {
         0 => NamespacePath::root(),
         length => NamespacePath::parse(&"/department".repeat(length)).expect("a path"),
@@ -108,11 +112,11 @@ fn permission(what: &str, depth: usize, groups: usize) {
     namespaces.insert(path(0), Arc::new(namespace(path(0), group(groups - 1))));
     let mut actor = Actor::new(Principal::user("ada"));
     actor.groups = (0..groups).map(group).collect();
-    let (known, path) = (Known::unlimited(actor), path(depth));
+    let (caller, path) = (AuthenticatedCaller::unlimited(actor), path(depth));
     let decide = || {
-        may(
+        is_allowed(
             black_box(&namespaces),
-            black_box(&known),
+            black_box(&caller),
             Action::ReadPublished,
             black_box(&path),
         )
@@ -126,11 +130,11 @@ fn permission(what: &str, depth: usize, groups: usize) {
 
 /// A namespace where ten people have roles, and `viewer` is one of the viewers.
 fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
-    let people = |role: Role| {
-        let people = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
-        people.collect::<BTreeSet<_>>()
+    let user_ca = |role: Role| {
+        let user_ca = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
+        user_ca.collect::<BTreeSet<_>>()
     };
-    let mut roles: BTreeMap<_, _> = Role::ALL.into_iter().map(|role| (role, people(role))).collect();
+    let mut roles: BTreeMap<_, _> = Role::ALL.into_iter().map(|role| (role, user_ca(role))).collect();
     roles.entry(Role::Viewer).or_default().insert(viewer);
     let governance = Governance {
         roles,
@@ -142,12 +146,12 @@ fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
 /// Times batches of `once` for [`report`].
 fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
     let mut batch = |calls: u32| {
-        let began = Instant::now();
+        let started = Instant::now();
         (0..calls).for_each(|_| once());
-        began.elapsed()
+        started.elapsed()
     };
     let mut calls = 1;
-    while batch(calls) < BATCH {
+    while batch(calls) < MIN_BATCH_DURATION {
         calls *= 2;
     }
     report(what, goal, (0..BATCHES).map(|_| batch(calls) / calls).collect());
@@ -156,10 +160,10 @@ fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
 /// Prints the median of `times` beside `goal`, and what nine of ten stay below.
 fn report(what: &str, goal: Duration, mut times: Vec<Duration>) {
     times.sort_unstable();
-    let (median, most) = (times[times.len() / 2], times[times.len() * 9 / 10]);
+    let (median, p90) = (times[times.len() / 2], times[times.len() * 9 / 10]);
     let verdict = if median <= goal { "reached" } else { "MISSED" };
     print(&format!(
-        "{what}: median {median:?}, 90 % below {most:?}; goal {goal:?} {verdict}"
+        "{what}: median {median:?}, 90 % below {p90:?}; goal {goal:?} {verdict}"
     ));
 }
 

@@ -7,31 +7,32 @@ use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, inheritance_chain};
 
-use super::known::Known;
+use super::caller::AuthenticatedCaller;
+pub use crate::compat::auth_access::*;
 
 /// Every namespace by path, as the store keeps them in memory.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// True if a role of `caller` at `path`, or inherited there, allows `action`, and so does the scope of their credential.
 /// Admins of `/` may do everything everywhere. A path that is no namespace belongs to its nearest ancestor that is one.
-pub fn may(namespaces: &Namespaces, caller: &Known, action: Action, path: &NamespacePath) -> bool {
-    let in_scope = !caller.scope.read_only || reads(action);
+pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
+    let in_scope = !caller.scope.read_only || is_read_only(action);
     in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action))
 }
 
 /// The strongest role of `caller` at `path`, inherited ones included; none outside of the scope of their credential.
-pub fn strongest_role(namespaces: &Namespaces, caller: &Known, path: &NamespacePath) -> Option<Role> {
+pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, path: &NamespacePath) -> Option<Role> {
     if !caller.scope.covers(path) {
         return None;
     }
     let lineage = path
         .lineage()
-        .filter_map(|place| namespaces.get(place).map(Arc::as_ref));
+        .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
     confman_core::namespace::strongest_role(lineage, &caller.person)
 }
 
 /// True if `action` changes nothing.
-fn reads(action: Action) -> bool {
+fn is_read_only(action: Action) -> bool {
     match action {
         Action::ReadPublished | Action::ReadDrafts => true,
         Action::EditDraft
@@ -46,7 +47,7 @@ fn reads(action: Action) -> bool {
 
 /// The namespace at `path`, if it exists, and its existing ancestors, nearest first.
 pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-    let found = path.lineage().filter_map(|place| namespaces.get(place).cloned());
+    let found = path.lineage().filter_map(|ancestor| namespaces.get(ancestor).cloned());
     found.collect()
 }
 
@@ -54,7 +55,7 @@ pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigN
 pub fn layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
     let lineage = path
         .lineage()
-        .filter_map(|place| namespaces.get(place).map(Arc::as_ref));
+        .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
     inheritance_chain(lineage).map(|layer| layer.path.clone()).collect()
 }
 
@@ -85,13 +86,13 @@ mod tests {
         let actor = Actor::new(Principal::parse(subject).expect("a valid subject"));
         strongest_role(
             namespaces,
-            &Known::unlimited(actor),
+            &AuthenticatedCaller::unlimited(actor),
             &NamespacePath::parse(path).expect("a valid path"),
         )
     }
 
     #[test]
-    fn roles_are_inherited_until_a_namespace_cuts_them() {
+    fn roles_are_inherited_unless_inheritance_is_disabled() {
         let all = namespaces(vec![
             namespace("/", true, Role::Admin, "user:root"),
             namespace("/teams", true, Role::Publisher, "key:bot"),
@@ -124,40 +125,40 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_narrows_what_roles_allow_and_never_widens_it() {
+    fn key_scope_narrows_but_never_widens_roles() {
         let all = namespaces(vec![
             namespace("/", true, Role::Admin, "key:bot"),
             namespace("/teams", true, Role::Viewer, "key:other"),
         ]);
         let path = |text: &str| NamespacePath::parse(text).expect("a valid path");
-        let scoped = |name: &str, read_only| Known {
+        let scoped = |name: &str, read_only| AuthenticatedCaller {
             scope: KeyScope {
                 namespace: Some(path("/teams")),
                 read_only,
             },
-            ..Known::unlimited(Actor::new(Principal::api_key(name)))
+            ..AuthenticatedCaller::unlimited(Actor::new(Principal::api_key(name)))
         };
         let bot = scoped("bot", false);
-        assert!(may(&all, &bot, Action::Publish, &path("/teams/a")));
+        assert!(is_allowed(&all, &bot, Action::Publish, &path("/teams/a")));
         assert!(
-            !may(&all, &bot, Action::ReadPublished, &path("/")),
+            !is_allowed(&all, &bot, Action::ReadPublished, &path("/")),
             "outside of the scope"
         );
         let reader = scoped("bot", true);
-        assert!(may(&all, &reader, Action::ReadDrafts, &path("/teams")));
+        assert!(is_allowed(&all, &reader, Action::ReadDrafts, &path("/teams")));
         assert!(
-            !may(&all, &reader, Action::EditDraft, &path("/teams")),
+            !is_allowed(&all, &reader, Action::EditDraft, &path("/teams")),
             "for reading only"
         );
         let other = scoped("other", false);
         assert!(
-            !may(&all, &other, Action::EditDraft, &path("/teams")),
+            !is_allowed(&all, &other, Action::EditDraft, &path("/teams")),
             "the role does not allow it"
         );
     }
 
     #[test]
-    fn before_bootstrap_nobody_may_anything() {
+    fn nobody_has_roles_before_bootstrap() {
         assert_eq!(role_at(&Namespaces::new(), "user:root", "/"), None);
     }
 }

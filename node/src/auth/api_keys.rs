@@ -15,7 +15,7 @@ use confman_core::principal::{Actor, Principal};
 use subtle::ConstantTimeEq as _;
 use tokio_util::sync::CancellationToken;
 
-use super::known::Known;
+use super::caller::AuthenticatedCaller;
 
 /// How often the folder is looked at.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
@@ -37,20 +37,20 @@ pub enum KeyError {
 }
 
 /// Digest of each key, and whose it is.
-type Table = BTreeMap<Digest, Arc<Known>>;
+type KeyTable = BTreeMap<Digest, Arc<AuthenticatedCaller>>;
 
 /// The keys that are accepted now. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ApiKeys {
-    table: Arc<ArcSwap<Table>>,
+    table: Arc<ArcSwap<KeyTable>>,
 }
 
 impl ApiKeys {
     /// Exactly these keys (name, text), for a node without a folder.
     pub fn fixed<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
-        let table: Table = keys
+        let table: KeyTable = keys
             .into_iter()
-            .map(|(name, text)| (digest_of(text), holder(name)))
+            .map(|(name, text)| (digest_of(text), caller_for_key(name)))
             .collect();
         Self {
             table: Arc::new(ArcSwap::from_pointee(table)),
@@ -58,17 +58,17 @@ impl ApiKeys {
     }
 
     /// Whose key it is that has this digest.
-    pub fn holder(&self, digest: &Digest) -> Option<Arc<Known>> {
+    pub fn holder(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
         // What is looked up is a digest of 256 random bits: how long that takes says nothing about the key.
         let table = self.table.load();
-        let (stored, known) = table.get_key_value(digest)?;
-        require_equal(stored, digest).ok().map(|()| Arc::clone(known))
+        let (stored, caller) = table.get_key_value(digest)?;
+        require_equal(stored, digest).ok().map(|()| Arc::clone(caller))
     }
 
     /// True if a key has this name.
     pub fn has(&self, name: &str) -> bool {
         let table = self.table.load();
-        table.values().any(|known| known.login.principal.name == name)
+        table.values().any(|caller| caller.login.principal.name == name)
     }
 
     /// Number of accepted keys.
@@ -77,23 +77,23 @@ impl ApiKeys {
     }
 
     /// Reads `folder` now, and again when it changes, until `stop`.
-    pub async fn watch(self, folder: PathBuf, stop: CancellationToken) {
+    pub async fn watch(self, dir: PathBuf, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-        let mut seen = None;
+        let mut last_fingerprint = None;
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-            seen = self.reload(&folder, seen).await;
+            last_fingerprint = self.reload(&dir, last_fingerprint).await;
         }
     }
 
     /// Reads `folder` once, so that a node knows its keys before it answers anybody.
-    pub async fn load(&self, folder: &Path) {
-        self.reload(folder, None).await;
+    pub async fn load(&self, dir: &Path) {
+        self.reload(dir, None).await;
     }
 
     /// Reads `folder` if it is not as it was `seen`; gives how it is now.
-    async fn reload(&self, folder: &Path, seen: Option<Fingerprint>) -> Option<Fingerprint> {
-        let (path, before) = (folder.to_owned(), seen.clone());
+    async fn reload(&self, dir: &Path, last_fingerprint: Option<Fingerprint>) -> Option<Fingerprint> {
+        let (path, before) = (dir.to_owned(), last_fingerprint.clone());
         let read = tokio::task::spawn_blocking(move || read_if_changed(&path, before.as_ref()));
         match read.await {
             Ok(Ok(Some((fingerprint, table)))) => {
@@ -102,33 +102,36 @@ impl ApiKeys {
                 return Some(fingerprint);
             }
             Ok(Ok(None)) => {}
-            Ok(Err(error)) => tracing::warn!(folder = %folder.display(), %error, "API keys cannot be read"),
+            Ok(Err(error)) => tracing::warn!(folder = %dir.display(), %error, "API keys cannot be read"),
             Err(_) => tracing::warn!("API keys are not read: the process is stopping"),
         }
-        seen
+        last_fingerprint
     }
 }
 
-fn holder(name: &str) -> Arc<Known> {
-    Arc::new(Known::unlimited(Actor::new(Principal::api_key(name))))
+fn caller_for_key(name: &str) -> Arc<AuthenticatedCaller> {
+    Arc::new(AuthenticatedCaller::unlimited(Actor::new(Principal::api_key(name))))
 }
 
 /// Compares digests in constant time.
-pub fn require_equal(stored: &Digest, shown: &Digest) -> Result<(), KeyError> {
-    let equal = stored.as_bytes().ct_eq(shown.as_bytes());
+pub fn require_equal(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
+    let equal = stored.as_bytes().ct_eq(presented.as_bytes());
     bool::from(equal).then_some(()).ok_or(KeyError::Unknown)
 }
 
 /// Name, size and modification time of every file.
 type Fingerprint = Vec<(String, u64, Option<SystemTime>)>;
 
-fn read_if_changed(folder: &Path, seen: Option<&Fingerprint>) -> std::io::Result<Option<(Fingerprint, Table)>> {
-    let fingerprint = fingerprint(folder)?;
-    if seen == Some(&fingerprint) {
+fn read_if_changed(
+    dir: &Path,
+    last_fingerprint: Option<&Fingerprint>,
+) -> std::io::Result<Option<(Fingerprint, KeyTable)>> {
+    let fingerprint = fingerprint(dir)?;
+    if last_fingerprint == Some(&fingerprint) {
         return Ok(None);
     }
-    let (taken, left) = fingerprint.split_at(fingerprint.len().min(limits::API_KEYS.value));
-    if let Some((first, ..)) = left.first() {
+    let (accepted, ignored) = fingerprint.split_at(fingerprint.len().min(limits::API_KEYS.value));
+    if let Some((first, ..)) = ignored.first() {
         let limit = limits::API_KEYS.value;
         tracing::error!(
             limit,
@@ -136,15 +139,15 @@ fn read_if_changed(folder: &Path, seen: Option<&Fingerprint>) -> std::io::Result
             "more API keys than the limit; those from this name on are ignored"
         );
     }
-    let mut table = Table::new();
-    for (name, size, _) in taken {
+    let mut table = KeyTable::new();
+    for (name, size, _) in accepted {
         let text = match size {
-            0..=MAX_FILE_BYTES => std::fs::read_to_string(folder.join(name))?,
+            0..=MAX_FILE_BYTES => std::fs::read_to_string(dir.join(name))?,
             _ => String::new(),
         };
         match Digest::parse(text.trim()) {
             Ok(digest) => {
-                table.insert(digest, holder(name));
+                table.insert(digest, caller_for_key(name));
             }
             Err(error) => tracing::error!(key = name, %error, "API key ignored; its file must hold its digest"),
         }
@@ -152,9 +155,9 @@ fn read_if_changed(folder: &Path, seen: Option<&Fingerprint>) -> std::io::Result
     Ok(Some((fingerprint, table)))
 }
 
-fn fingerprint(folder: &Path) -> std::io::Result<Fingerprint> {
+fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let Ok(name) = entry.file_name().into_string() else {
             continue;
@@ -190,19 +193,19 @@ mod tests {
     use confman_api::key_form::is_well_formed;
 
     #[test]
-    fn a_generated_key_is_known_by_its_digest_and_any_other_is_not() {
+    fn only_configured_key_is_found_by_digest() {
         let key = generate("test").expect("randomness is there");
         let keys = ApiKeys::fixed([("reader", key.as_str())]);
         let who = keys
             .holder(&digest_of(&key))
-            .map(|known| known.person.principal.to_string());
+            .map(|caller| caller.person.principal.to_string());
         assert_eq!(who, Some("key:reader".to_owned()));
         let other = generate("test").expect("randomness is there");
         assert_eq!(keys.holder(&digest_of(&other)), None);
     }
 
     #[test]
-    fn a_key_has_an_environment_and_random_digits() {
+    fn key_format_requires_environment_and_random_digits() {
         let key = generate("test").expect("randomness is there");
         assert!(is_well_formed(&key), "{key}");
         let long = format!("{key}{}", "a".repeat(300));
@@ -221,37 +224,37 @@ mod tests {
     }
 
     #[test]
-    fn every_node_ignores_the_same_keys_of_too_many() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+    fn keys_over_limit_are_dropped_by_name() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let write = |number: usize| {
             let digest = Digest::of(&number.to_le_bytes());
-            std::fs::write(folder.path().join(format!("{number:05}")), digest.to_string()).expect("it can be written");
+            std::fs::write(dir.path().join(format!("{number:05}")), digest.to_string()).expect("it can be written");
             digest
         };
         // In another order than by name, as folders list them.
         let digests: Vec<_> = (0..=limits::API_KEYS.value).rev().map(write).collect();
-        let (_, table) = read_if_changed(folder.path(), None).expect("readable").expect("new");
+        let (_, table) = read_if_changed(dir.path(), None).expect("readable").expect("new");
         assert_eq!(table.len(), limits::API_KEYS.value);
         assert!(!table.contains_key(&digests[0]), "the last one by name");
     }
 
     #[test]
-    fn the_folder_is_read_again_only_when_it_changes() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+    fn directory_is_reloaded_only_after_change() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let key = generate("test").expect("randomness is there");
-        let path = folder.path().join("reader");
+        let path = dir.path().join("reader");
         std::fs::write(&path, format!("{}\n", digest_of(&key))).expect("the file can be written");
-        std::fs::write(folder.path().join("broken"), "no digest").expect("the file can be written");
-        std::fs::create_dir(folder.path().join("..data")).expect("the folder can be made");
+        std::fs::write(dir.path().join("broken"), "no digest").expect("the file can be written");
+        std::fs::create_dir(dir.path().join("..data")).expect("the folder can be made");
 
-        let (seen, table) = read_if_changed(folder.path(), None).expect("readable").expect("new");
+        let (last_fingerprint, table) = read_if_changed(dir.path(), None).expect("readable").expect("new");
         assert_eq!(table.len(), 1);
         assert!(table.contains_key(&digest_of(&key)));
-        let again = read_if_changed(folder.path(), Some(&seen)).expect("readable");
+        let again = read_if_changed(dir.path(), Some(&last_fingerprint)).expect("readable");
         assert!(again.is_none(), "nothing changed");
 
         std::fs::remove_file(&path).expect("the file can be removed");
-        let (_, table) = read_if_changed(folder.path(), Some(&seen))
+        let (_, table) = read_if_changed(dir.path(), Some(&last_fingerprint))
             .expect("readable")
             .expect("changed");
         assert!(table.is_empty());

@@ -12,14 +12,14 @@ use parking_lot::Mutex;
 use crate::shares::Shares;
 
 /// Failures may use one part in this many of one core.
-const CORE_SHARE: u32 = 4;
+const CORE_SHARE_DIVISOR: u32 = 4;
 /// Unused budget accumulates for this long.
-const BURST: Duration = Duration::from_secs(1);
+const BURST_WINDOW: Duration = Duration::from_secs(1);
 /// Most that one failure is charged: a longer time means that the thread was preempted.
 const MAX_COST: Duration = Duration::from_millis(20);
 /// Checks that may wait, half of them for one address. Fewer than a port's concurrent requests, so that the queue cannot crowd out
 /// credentials that need no check.
-const QUEUE: usize = 1_024;
+const MAX_QUEUED_CHECKS: usize = 1_024;
 
 /// Too many credentials wait for their check. This one may be valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,7 +39,7 @@ impl Default for FailureBudget {
     fn default() -> Self {
         Self {
             exhausted_until: Mutex::default(),
-            queue: Shares::new(QUEUE),
+            queue: Shares::new(MAX_QUEUED_CHECKS),
             head: tokio::sync::Mutex::default(),
         }
     }
@@ -55,7 +55,7 @@ impl FailureBudget {
         let _head = self.head.lock().await;
         // Only once: failures of callers who do not queue are charged too, and must not stall the queue.
         if let Some(delay) = self.delay(Instant::now()) {
-            tokio::time::sleep(delay.min(MAX_COST * CORE_SHARE)).await;
+            tokio::time::sleep(delay.min(MAX_COST * CORE_SHARE_DIVISOR)).await;
         }
         Ok(())
     }
@@ -83,9 +83,9 @@ impl FailureBudget {
 
     fn charge(&self, cost: Duration, now: Instant) {
         let mut until = self.exhausted_until.lock();
-        let earliest = now.checked_sub(BURST).unwrap_or(now);
+        let earliest = now.checked_sub(BURST_WINDOW).unwrap_or(now);
         let from = until.map_or(earliest, |until| until.max(earliest));
-        *until = Some((from + cost.min(MAX_COST) * CORE_SHARE).min(now + BURST));
+        *until = Some((from + cost.min(MAX_COST) * CORE_SHARE_DIVISOR).min(now + BURST_WINDOW));
     }
 
     /// Uses up the budget.
@@ -106,7 +106,7 @@ mod tests {
     const COST: Duration = Duration::from_millis(1);
 
     #[test]
-    fn a_flood_of_failures_gets_a_quarter_of_a_core() {
+    fn failure_flood_is_limited_to_quarter_core() {
         let (budget, started) = (FailureBudget::default(), Instant::now());
         let (mut now, mut used) = (started, Duration::ZERO);
         while now - started < Duration::from_mins(1) {
@@ -115,7 +115,7 @@ mod tests {
             budget.charge(COST, now);
         }
         assert!((15_000..=15_300).contains(&used.as_millis()), "{used:?}");
-        assert_eq!(budget.delay(now + BURST), None);
+        assert_eq!(budget.delay(now + BURST_WINDOW), None);
     }
 
     #[tokio::test]
@@ -128,13 +128,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_address_cannot_fill_the_queue() {
+    async fn single_address_cannot_fill_queue() {
         let budget = FailureBudget::default();
         let address = |number: u32| IpAddr::from(Ipv4Addr::from(number));
         assert_eq!(budget.wait(address(1)).now_or_never(), Some(Ok(())));
         budget.exhaust(Duration::from_hours(1));
         let _head = budget.head.lock().await;
-        let mut waiting: Vec<_> = (0..QUEUE / 2).map(|_| Box::pin(budget.wait(address(1)))).collect();
+        let mut waiting: Vec<_> = (0..MAX_QUEUED_CHECKS / 2)
+            .map(|_| Box::pin(budget.wait(address(1))))
+            .collect();
         assert!(waiting.iter_mut().all(|wait| wait.now_or_never().is_none()));
         assert_eq!(budget.wait(address(1)).now_or_never(), Some(Err(QueueFull)));
         assert_eq!(budget.wait(address(2)).now_or_never(), None);

@@ -17,19 +17,20 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
-use super::claims::{Holder, is_name};
+use super::claims::{VerifiedLogin, is_valid_name};
+pub use crate::compat::auth_certificates::*;
 
 /// Most certificates in a chain.
-const MAX_CHAIN: usize = 8;
+const MAX_CHAIN_LEN: usize = 8;
 /// Certificates that carry a name beginning so belong to the parts of a cluster, never to people.
-const CLUSTER_NAMES: &str = "spiffe://confman.io/";
+const CLUSTER_URI_PREFIX: &str = "spiffe://confman.io/";
 
 /// Leaf first, as the client sent it.
-pub type Chain = Arc<[CertificateDer<'static>]>;
+pub type CertificateChain = Arc<[CertificateDer<'static>]>;
 
 /// Why a certificate does not log anybody in.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CertificateProblem {
+pub enum ClientCertificateError {
     /// The cluster trusts no CA of people.
     #[error("client certificates are not accepted here")]
     NotConfigured,
@@ -43,16 +44,16 @@ pub enum CertificateProblem {
 
 /// The CA of people that is trusted now; replaced when the cluster's changes.
 #[derive(Default)]
-pub struct PeopleCa {
+pub struct ClientCa {
     verifier: ArcSwapOption<Verifier>,
 }
 
 struct Verifier(Arc<dyn ClientCertVerifier>);
 
-impl PeopleCa {
+impl ClientCa {
     /// Trusts the certificates in `pem`, or nobody.
     pub fn set(&self, pem: Option<&str>) {
-        let verifier = pem.and_then(|pem| match verifier(pem) {
+        let verifier = pem.and_then(|pem| match build_verifier(pem) {
             Ok(verifier) => Some(Arc::new(Verifier(verifier))),
             Err(error) => {
                 tracing::error!(%error, "the client CA cannot be used; no client certificate is accepted");
@@ -63,18 +64,22 @@ impl PeopleCa {
     }
 
     /// The person whose certificate leads `chain`.
-    pub fn authenticate(&self, chain: &Chain, now: Timestamp) -> Result<Holder, CertificateProblem> {
-        let verifier = self.verifier.load_full().ok_or(CertificateProblem::NotConfigured)?;
-        let (leaf, intermediates) = chain.split_first().ok_or(CertificateProblem::Name)?;
+    pub fn authenticate(
+        &self,
+        chain: &CertificateChain,
+        now: Timestamp,
+    ) -> Result<VerifiedLogin, ClientCertificateError> {
+        let verifier = self.verifier.load_full().ok_or(ClientCertificateError::NotConfigured)?;
+        let (leaf, intermediates) = chain.split_first().ok_or(ClientCertificateError::Name)?;
         let seconds = u64::try_from(now.as_millis() / 1000).unwrap_or(0);
         let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(seconds));
         let checked = verifier.0.verify_client_cert(leaf, intermediates, now);
-        checked.map_err(|error| CertificateProblem::Untrusted(error.to_string()))?;
-        holder(leaf).ok_or(CertificateProblem::Name)
+        checked.map_err(|error| ClientCertificateError::Untrusted(error.to_string()))?;
+        login_from_certificate(leaf).ok_or(ClientCertificateError::Name)
     }
 }
 
-fn verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
+fn build_verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
         let certificate = certificate.map_err(|error| error.to_string())?;
@@ -86,11 +91,12 @@ fn verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
 }
 
 /// Common name as the user, organisations as its groups.
-fn holder(leaf: &CertificateDer<'_>) -> Option<Holder> {
+fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     let (_, parsed) = X509Certificate::from_der(leaf).ok()?;
     if let Ok(Some(names)) = parsed.subject_alternative_name() {
-        let is_part = |name: &GeneralName<'_>| matches!(name, GeneralName::URI(uri) if uri.starts_with(CLUSTER_NAMES));
-        if names.value.general_names.iter().any(is_part) {
+        let is_component =
+            |name: &GeneralName<'_>| matches!(name, GeneralName::URI(uri) if uri.starts_with(CLUSTER_URI_PREFIX));
+        if names.value.general_names.iter().any(is_component) {
             return None;
         }
     }
@@ -101,20 +107,20 @@ fn holder(leaf: &CertificateDer<'_>) -> Option<Holder> {
     };
     let organisations = subject.iter_organization().map(|name| name.as_str().ok());
     let organisations: BTreeSet<&str> = organisations.collect::<Option<_>>()?;
-    let fits = is_name(name)
+    let is_valid = is_valid_name(name)
         && organisations.len() <= limits::GROUPS.value
-        && organisations.iter().all(|organisation| is_name(organisation));
-    let of = |kind, name: &str| Principal {
+        && organisations.iter().all(|organisation| is_valid_name(organisation));
+    let principal = |kind, name: &str| Principal {
         kind,
         realm: CERTIFICATE_REALM.to_owned(),
         name: name.to_owned(),
     };
-    fits.then(|| Holder {
+    is_valid.then(|| VerifiedLogin {
         login: Actor {
-            principal: of(PrincipalKind::User, name),
+            principal: principal(PrincipalKind::User, name),
             groups: organisations
                 .iter()
-                .map(|name| of(PrincipalKind::Group, name))
+                .map(|name| principal(PrincipalKind::Group, name))
                 .collect(),
             ip: None,
         },
@@ -123,30 +129,30 @@ fn holder(leaf: &CertificateDer<'_>) -> Option<Holder> {
 }
 
 /// Asks clients for a certificate while a CA of people is trusted, and lets those without one in.
-pub struct OptionalCertificate {
-    people: Arc<PeopleCa>,
-    schemes: Arc<rustls::crypto::CryptoProvider>,
+pub struct OptionalClientCertVerifier {
+    client_ca: Arc<ClientCa>,
+    provider: Arc<rustls::crypto::CryptoProvider>,
 }
 
-impl OptionalCertificate {
+impl OptionalClientCertVerifier {
     /// By the CA that `people` trusts at the time of each handshake.
-    pub fn new(people: Arc<PeopleCa>) -> Self {
+    pub fn new(client_ca: Arc<ClientCa>) -> Self {
         Self {
-            people,
-            schemes: Arc::new(rustls::crypto::ring::default_provider()),
+            client_ca,
+            provider: Arc::new(rustls::crypto::ring::default_provider()),
         }
     }
 }
 
-impl fmt::Debug for OptionalCertificate {
+impl fmt::Debug for OptionalClientCertVerifier {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("OptionalCertificate")
     }
 }
 
-impl ClientCertVerifier for OptionalCertificate {
+impl ClientCertVerifier for OptionalClientCertVerifier {
     fn offer_client_auth(&self) -> bool {
-        self.people.verifier.load().is_some()
+        self.client_ca.verifier.load().is_some()
     }
 
     fn client_auth_mandatory(&self) -> bool {
@@ -164,10 +170,10 @@ impl ClientCertVerifier for OptionalCertificate {
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
         let unknown = || rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
-        if intermediates.len() >= MAX_CHAIN {
+        if intermediates.len() >= MAX_CHAIN_LEN {
             return Err(unknown());
         }
-        let verifier = self.people.verifier.load_full().ok_or_else(unknown)?;
+        let verifier = self.client_ca.verifier.load_full().ok_or_else(unknown)?;
         verifier.0.verify_client_cert(end_entity, intermediates, now)
     }
 
@@ -177,7 +183,7 @@ impl ClientCertVerifier for OptionalCertificate {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let schemes = &self.schemes.signature_verification_algorithms;
+        let schemes = &self.provider.signature_verification_algorithms;
         rustls::crypto::verify_tls12_signature(message, certificate, signature, schemes)
     }
 
@@ -187,12 +193,12 @@ impl ClientCertVerifier for OptionalCertificate {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let schemes = &self.schemes.signature_verification_algorithms;
+        let schemes = &self.provider.signature_verification_algorithms;
         rustls::crypto::verify_tls13_signature(message, certificate, signature, schemes)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.schemes.signature_verification_algorithms.supported_schemes()
+        self.provider.signature_verification_algorithms.supported_schemes()
     }
 }
 

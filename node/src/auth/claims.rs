@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+pub use crate::compat::auth_claims::*;
 use confman_api::limits;
 use confman_core::identity::{Issuer, IssuerSubjects};
 use confman_core::ids::Timestamp;
@@ -49,7 +50,7 @@ pub enum ClaimError {
 
 /// Who a token belongs to, and until when.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Holder {
+pub struct VerifiedLogin {
     /// As its issuer names them.
     pub login: Actor,
     /// End of the token, with the skew.
@@ -57,7 +58,11 @@ pub struct Holder {
 }
 
 /// Reads the claims of a token whose signature and issuer are verified.
-pub fn holder(claims: &Map<String, Value>, issuer: &Issuer, now: Timestamp) -> Result<Holder, ClaimError> {
+pub fn validate_claims(
+    claims: &Map<String, Value>,
+    issuer: &Issuer,
+    now: Timestamp,
+) -> Result<VerifiedLogin, ClaimError> {
     check_audience(claims, issuer)?;
     let expires_at = check_time(claims, now)?;
     let principal = principal(claims, issuer)?;
@@ -65,7 +70,7 @@ pub fn holder(claims: &Map<String, Value>, issuer: &Issuer, now: Timestamp) -> R
         IssuerSubjects::People | IssuerSubjects::Machines => groups(claims, issuer)?,
         IssuerSubjects::ServiceAccounts => BTreeSet::new(),
     };
-    Ok(Holder {
+    Ok(VerifiedLogin {
         login: Actor {
             principal,
             groups,
@@ -75,7 +80,7 @@ pub fn holder(claims: &Map<String, Value>, issuer: &Issuer, now: Timestamp) -> R
     })
 }
 
-fn shape(claim: &str, expected: &'static str) -> ClaimError {
+fn invalid_claim(claim: &str, expected: &'static str) -> ClaimError {
     ClaimError::Shape {
         claim: claim.to_owned(),
         expected,
@@ -83,7 +88,7 @@ fn shape(claim: &str, expected: &'static str) -> ClaimError {
 }
 
 /// A claim by name, or by JSON pointer where the name begins with `/`.
-fn find<'c>(claims: &'c Map<String, Value>, name: &str) -> Option<&'c Value> {
+fn find_claim<'c>(claims: &'c Map<String, Value>, name: &str) -> Option<&'c Value> {
     let Some(pointer) = name.strip_prefix('/') else {
         return claims.get(name);
     };
@@ -103,7 +108,7 @@ fn check_audience(claims: &Map<String, Value>, issuer: &Issuer) -> Result<(), Cl
     let found = match claims.get("aud") {
         Some(one @ Value::String(_)) => is_ours(one),
         Some(Value::Array(several)) if several.len() <= MAX_AUDIENCES => several.iter().any(is_ours),
-        Some(_) | None => return Err(shape("aud", "a text, or a list of at most 64")),
+        Some(_) | None => return Err(invalid_claim("aud", "a text, or a list of at most 64")),
     };
     found.then_some(()).ok_or(ClaimError::Audience)
 }
@@ -115,12 +120,12 @@ fn check_time(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, 
             .as_f64()
             .filter(|seconds| *seconds >= 0.0)
             .map(Some)
-            .ok_or_else(|| shape(name, "seconds since 1970")),
+            .ok_or_else(|| invalid_claim(name, "seconds since 1970")),
     };
     #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53")]
     let now = now.as_millis() as f64 / 1000.0;
-    let end = seconds("exp")?.ok_or_else(|| shape("exp", "seconds since 1970"))? + SKEW_SECONDS;
-    if now >= end {
+    let expiry = seconds("exp")?.ok_or_else(|| invalid_claim("exp", "seconds since 1970"))? + SKEW_SECONDS;
+    if now >= expiry {
         return Err(ClaimError::Expired);
     }
     for name in ["nbf", "iat"] {
@@ -132,15 +137,17 @@ fn check_time(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, 
         clippy::cast_possible_truncation,
         reason = "saturates, and is then limited to the year 9999"
     )]
-    let millis = (end * 1000.0) as i64;
+    let millis = (expiry * 1000.0) as i64;
     Ok(Timestamp::from_millis(millis))
 }
 
 fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, ClaimError> {
     let claim = issuer.username_claim.as_str();
     let expected = "a name of 1 to 256 bytes without control characters";
-    let name = find(claims, claim).and_then(Value::as_str).filter(|name| is_name(name));
-    let name = name.ok_or_else(|| shape(claim, expected))?;
+    let name = find_claim(claims, claim)
+        .and_then(Value::as_str)
+        .filter(|name| is_valid_name(name));
+    let name = name.ok_or_else(|| invalid_claim(claim, expected))?;
     match issuer.subjects {
         IssuerSubjects::People | IssuerSubjects::Machines => {
             match claims.get("email_verified") {
@@ -165,7 +172,9 @@ fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, 
                 && principal.name.matches('/').count() == 1
                 && !principal.name.contains(':');
             let expected = "system:serviceaccount:NAMESPACE:NAME";
-            is_account.then_some(principal).ok_or_else(|| shape(claim, expected))
+            is_account
+                .then_some(principal)
+                .ok_or_else(|| invalid_claim(claim, expected))
         }
     }
 }
@@ -175,18 +184,18 @@ fn groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Princ
         return Ok(BTreeSet::new());
     };
     let expected = "a list of names of 1 to 256 bytes without control characters";
-    let names: Vec<&Value> = match find(claims, claim) {
+    let names: Vec<&Value> = match find_claim(claims, claim) {
         None | Some(Value::Null) => return Ok(BTreeSet::new()),
         Some(one @ Value::String(_)) => vec![one],
         Some(Value::Array(several)) => several.iter().collect(),
-        Some(_) => return Err(shape(claim, expected)),
+        Some(_) => return Err(invalid_claim(claim, expected)),
     };
     if names.len() > limits::GROUPS.value {
         return Err(ClaimError::TooManyGroups(names.len()));
     }
     let group = |value: &Value| {
-        let name = value.as_str().filter(|name| is_name(name));
-        let name = name.ok_or_else(|| shape(claim, expected))?;
+        let name = value.as_str().filter(|name| is_valid_name(name));
+        let name = name.ok_or_else(|| invalid_claim(claim, expected))?;
         Ok(Principal {
             kind: PrincipalKind::Group,
             realm: issuer.realm.clone(),
@@ -197,6 +206,6 @@ fn groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Princ
 }
 
 /// What a principal of any login may be called.
-pub(super) fn is_name(text: &str) -> bool {
+pub(super) fn is_valid_name(text: &str) -> bool {
     (1..=Principal::MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }

@@ -9,7 +9,7 @@ use confman_core::principal::Actor;
 use confman_core::proposal::Command;
 
 use super::authenticator::{Authenticator, LoginError};
-use super::certificates::Chain;
+use super::certificates::CertificateChain;
 use crate::time::now;
 
 /// What a caller showed.
@@ -21,7 +21,7 @@ pub enum Credential {
     Bearer(Arc<str>),
     /// The certificate of a person. It was shown on a connection to another node, which is taken at its word that the
     /// holder of its key did; who that is, is verified again.
-    ClientCertificate(Chain),
+    ClientCertificate(CertificateChain),
     /// The courier's certificate. Its connection ends at the node that was called, so in a forwarded write the
     /// certificate of that node stands for it.
     Courier,
@@ -89,10 +89,10 @@ impl Credential {
             (Self::Courier, None) => {}
             (Self::Courier, Some(_)) | (_, None) => return Err(CredentialError::WrongKind),
             (_, Some(actor)) => {
-                let holder = authenticator.authenticate(self).await?;
+                let verified = authenticator.authenticate(self).await?;
                 *actor = Actor {
                     ip: actor.ip.take(),
-                    ..holder.login.clone()
+                    ..verified.login.clone()
                 };
             }
         }
@@ -113,7 +113,7 @@ mod tests {
 
     use super::*;
     use crate::auth::api_keys::{ApiKeys, KeyError, generate};
-    use crate::auth::directory::FixedDirectory;
+    use crate::auth::source::FixedAuthSource;
 
     fn put(actor: Actor) -> Command {
         Command::PutEntry(PutEntry {
@@ -137,13 +137,13 @@ mod tests {
         })
     }
 
-    fn knows(key: &str) -> Authenticator {
+    fn authenticator_with_key(key: &str) -> Authenticator {
         let keys = ApiKeys::fixed([("reader", key)]);
-        Authenticator::new(keys, Arc::new(FixedDirectory::default()), 20)
+        Authenticator::new(keys, Arc::new(FixedAuthSource::default()), 20)
     }
 
     #[tokio::test]
-    async fn a_key_acts_in_its_holders_name_and_in_no_other() {
+    async fn api_key_overrides_claimed_actor() {
         let key = generate("test").expect("randomness is there");
         let credential = Credential::ApiKey(key.as_str().into());
         let ip = Some("10.0.0.1".to_owned());
@@ -156,18 +156,23 @@ mod tests {
             ip,
             ..Actor::new(Principal::api_key("reader"))
         };
-        let named = credential.authenticate(&knows(&key), put(claimed)).await;
+        let named = credential
+            .authenticate(&authenticator_with_key(&key), put(claimed))
+            .await;
         assert_eq!(named, Ok(put(expected)));
         let other = generate("test").expect("randomness is there");
         let reader = put(Actor::new(Principal::api_key("reader")));
         let unknown = Err(CredentialError::Login(LoginError::Key(KeyError::Unknown)));
-        assert_eq!(credential.authenticate(&knows(&other), reader).await, unknown);
+        assert_eq!(
+            credential.authenticate(&authenticator_with_key(&other), reader).await,
+            unknown
+        );
         assert!(!format!("{credential:?}").contains(&key), "credentials are not logged");
     }
 
     #[tokio::test]
-    async fn leader_refuses_forwarded_reviews_and_direct_writes_of_a_kubernetes_login() {
-        let authenticator = knows(&generate("test").expect("randomness is there"));
+    async fn kubernetes_login_cannot_review_or_write_directly() {
+        let authenticator = authenticator_with_key(&generate("test").expect("randomness is there"));
         let actor = Actor::new(Principal::user("bob"));
         let review = ReviewRequest {
             request_id: RequestId::parse("request-1").expect("an id"),
@@ -185,20 +190,20 @@ mod tests {
             put(actor),
         ] {
             let login = Credential::Bearer("confman-login.a.b".into());
-            let refused = login.authenticate(&authenticator, command).await;
-            assert_eq!(refused, Err(CredentialError::KubernetesOnly));
+            let rejected = login.authenticate(&authenticator, command).await;
+            assert_eq!(rejected, Err(CredentialError::KubernetesOnly));
         }
     }
 
     #[tokio::test]
-    async fn the_courier_relays_and_a_key_writes_and_neither_does_the_other() {
+    async fn credential_kind_must_match_command_kind() {
         let key = generate("test").expect("randomness is there");
-        let authenticator = knows(&key);
+        let authenticator = authenticator_with_key(&key);
         let reader = put(Actor::new(Principal::api_key("reader")));
-        let courier = Credential::Courier;
-        assert_eq!(courier.authenticate(&authenticator, release()).await, Ok(release()));
+        let operator = Credential::Courier;
+        assert_eq!(operator.authenticate(&authenticator, release()).await, Ok(release()));
         let wrong = Err(CredentialError::WrongKind);
-        assert_eq!(courier.authenticate(&authenticator, reader).await, wrong);
+        assert_eq!(operator.authenticate(&authenticator, reader).await, wrong);
         for credential in [
             Credential::ApiKey(key.into()),
             Credential::Bearer("a.b.c".into()),

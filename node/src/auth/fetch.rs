@@ -13,12 +13,12 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::{ClientConfig, RootCertStore};
 
-use crate::egress::{AGENT, EgressProxy};
+use crate::egress::{EgressProxy, NODE_USER_AGENT};
 
 /// From the name to the last byte.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Largest document.
-const MAX_BYTES: usize = 256 * 1024;
+const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
 /// Why a document could not be fetched.
 #[derive(Debug, thiserror::Error)]
@@ -47,13 +47,13 @@ pub(super) enum FetchError {
     },
     /// Took too long.
     #[error("{url} did not answer within {} s", TIMEOUT.as_secs())]
-    Slow {
+    Timeout {
         /// What was asked for.
         url: String,
     },
     /// What came is not what was asked for.
     #[error("{url} answered something else: {reason}")]
-    Rubbish {
+    InvalidResponse {
         /// What was asked for.
         url: String,
         /// What is wrong with it.
@@ -62,7 +62,7 @@ pub(super) enum FetchError {
 }
 
 /// Trusts the certificates in `ca_pem`, or without them those that this machine trusts.
-pub(super) fn client(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
+pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
     match ca_pem {
@@ -83,26 +83,26 @@ pub(super) fn client(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// The text at `url`. Without `proxy`, `HTTPS_PROXY` and `NO_PROXY` apply, except to loopback addresses.
+/// The text at `url`. Without `proxy`, `HTTPS_PROXY` and `NO_PROXY_VAR` apply, except to loopback addresses.
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;
     let failed = |error: reqwest::Error| {
         let url = url.to_owned();
         if error.is_timeout() {
-            return FetchError::Slow { url };
+            return FetchError::Timeout { url };
         }
         let reason = with_causes(&error.without_url());
         FetchError::Unreachable { url, reason }
     };
-    let rubbish = |reason: &str| FetchError::Rubbish {
+    let invalid_response = |reason: &str| FetchError::InvalidResponse {
         url: url.to_owned(),
         reason: reason.to_owned(),
     };
     let mut client = Client::builder()
         .tls_backend_preconfigured(tls.clone())
         .http1_only()
-        .user_agent(AGENT)
+        .user_agent(NODE_USER_AGENT)
         .redirect(Policy::none())
         .timeout(TIMEOUT);
     if let Some(proxy) = proxy {
@@ -120,12 +120,12 @@ pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProx
     }
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
-        if body.len() + chunk.len() > MAX_BYTES {
-            return Err(rubbish("length limit exceeded"));
+        if body.len() + chunk.len() > MAX_DOCUMENT_BYTES {
+            return Err(invalid_response("length limit exceeded"));
         }
         body.extend_from_slice(&chunk);
     }
-    String::from_utf8(body).map_err(|_| rubbish("it is no text"))
+    String::from_utf8(body).map_err(|_| invalid_response("it is no text"))
 }
 
 fn is_loopback(host: &str) -> bool {
@@ -140,16 +140,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn redirects_large_documents_and_plain_http_are_refused() {
+    async fn redirects_large_documents_and_plain_http_are_rejected() {
         let server = Server::start(&[]).await;
-        let tls = client(Some(&server.ca_pem)).expect("a CA");
+        let tls = tls_config(Some(&server.ca_pem)).expect("a CA");
         let url = format!("{}/keys", server.url());
         assert_eq!(get(&url, &tls, None).await.expect("the keys"), r#"{"keys":[]}"#);
         assert!(server.last_request().contains("user-agent: confman-node/"));
         let plain = get(&url.replace("https", "http"), &tls, None).await;
         assert!(matches!(plain, Err(FetchError::Url(_))), "{plain:?}");
         server.set_behavior(Behavior::OversizedBody);
-        assert!(matches!(get(&url, &tls, None).await, Err(FetchError::Rubbish { .. })));
+        assert!(matches!(
+            get(&url, &tls, None).await,
+            Err(FetchError::InvalidResponse { .. })
+        ));
         server.set_behavior(Behavior::Redirecting);
         let moved = get(&url, &tls, None).await;
         assert!(

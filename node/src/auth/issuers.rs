@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::claims::{self, ClaimError, Holder};
+use super::claims::{self, ClaimError, VerifiedLogin};
 use super::fetch::{self, FetchError};
 use super::jws::{JwsError, KeySet, Token};
 use super::verified::VerifiedTokens;
@@ -21,22 +21,22 @@ use crate::egress::EgressProxy;
 
 /// How often issuers are asked, and how long their answers last.
 #[derive(Clone, Copy)]
-struct Pace {
+struct RefreshPolicy {
     /// Keys are fetched again when they are this old.
     refresh_after: Duration,
     /// Whatever happens, an issuer is not asked more often.
-    ask_at_most_every: Duration,
+    min_fetch_interval: Duration,
     /// How long keys are used while their issuer is away.
-    keep_at_most: Duration,
+    max_key_age: Duration,
     /// How long a request waits for keys that are being fetched.
-    wait: Duration,
+    wait_timeout: Duration,
 }
 
-const PACE: Pace = Pace {
+const DEFAULT_POLICY: RefreshPolicy = RefreshPolicy {
     refresh_after: Duration::from_mins(5),
-    ask_at_most_every: Duration::from_secs(10),
-    keep_at_most: Duration::from_hours(24),
-    wait: Duration::from_secs(3),
+    min_fetch_interval: Duration::from_secs(10),
+    max_key_age: Duration::from_hours(24),
+    wait_timeout: Duration::from_secs(3),
 };
 
 /// Why a token is not accepted.
@@ -68,7 +68,7 @@ pub struct Issuers {
 
 impl Issuers {
     /// No issuers yet; those that succeed these are asked through `proxy`.
-    pub fn through(proxy: Option<EgressProxy>) -> Self {
+    pub fn with_proxy(proxy: Option<EgressProxy>) -> Self {
         Self {
             list: Vec::new(),
             proxy,
@@ -83,13 +83,15 @@ impl Issuers {
     /// As [`Self::new`]. The issuer `discoverable` has inline keys, and is asked all the same when a token names another one.
     pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, before: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
-            let discovers = discoverable == Some(issuer);
-            let is_same = |known: &&Arc<TrustedIssuer>| known.settings == *issuer && known.discovers == discovers;
+            let allow_discovery = discoverable == Some(issuer);
+            let is_same = |trusted: &&Arc<TrustedIssuer>| {
+                trusted.settings == *issuer && trusted.allow_discovery == allow_discovery
+            };
             before.list.iter().find(is_same).cloned().unwrap_or_else(|| {
                 Arc::new(TrustedIssuer {
-                    discovers,
+                    allow_discovery,
                     proxy: before.proxy.clone(),
-                    ..TrustedIssuer::new(issuer.clone(), PACE)
+                    ..TrustedIssuer::new(issuer.clone(), DEFAULT_POLICY)
                 })
             })
         });
@@ -100,28 +102,31 @@ impl Issuers {
     }
 
     /// The holder of a token that was verified lately, by keys that still count.
-    pub fn remembered(&self, text: &str, now: Timestamp) -> Option<Holder> {
+    pub fn cached_login(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> {
         let token = Digest::of(text.as_bytes());
-        let mut usable = self.list.iter().filter_map(|issuer| issuer.usable().ok());
-        usable.find_map(|known| known.verified.holder(&token, now))
+        let mut usable = self.list.iter().filter_map(|issuer| issuer.usable_keys().ok());
+        usable.find_map(|keys| keys.verified.get(&token, now))
     }
 
     /// The holder of a token. Waits only where its issuer may have published a key that is not known here yet.
-    pub async fn authenticate(&self, text: &str, now: Timestamp) -> Result<Holder, TokenError> {
-        if let Some(holder) = self.remembered(text, now) {
-            return Ok(holder);
+    pub async fn authenticate(&self, text: &str, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
+        if let Some(verified_login) = self.cached_login(text, now) {
+            return Ok(verified_login);
         }
         let token = &Token::parse(text)?;
         let url = token.unverified("iss").and_then(Value::as_str);
-        let issuer = self.list.iter().find(|known| Some(known.settings.url.as_str()) == url);
+        let issuer = self
+            .list
+            .iter()
+            .find(|trusted| Some(trusted.settings.url.as_str()) == url);
         let issuer = issuer.ok_or(TokenError::UnknownIssuer)?;
         match issuer.verify((text, token), now) {
             Err(TokenError::KeysUnavailable { .. } | TokenError::Jws(JwsError::UnknownKey)) => {
                 // Whether or not it came in time: what is known then decides.
-                let _ = tokio::time::timeout(issuer.pace.wait, issuer.refresh(Duration::ZERO)).await;
+                let _ = tokio::time::timeout(issuer.policy.wait_timeout, issuer.refresh(Duration::ZERO)).await;
                 issuer.verify((text, token), now)
             }
-            decided => decided,
+            result => result,
         }
     }
 
@@ -132,52 +137,52 @@ impl Issuers {
             .list
             .iter()
             .filter(|issuer| !issuer.is_inline() || issuer.keys.load().is_some());
-        let due = fetching.map(|issuer| issuer.refresh(issuer.pace.refresh_after));
+        let due = fetching.map(|issuer| issuer.refresh(issuer.policy.refresh_after));
         futures::future::join_all(due).await;
     }
 }
 
 struct TrustedIssuer {
     settings: Issuer,
-    pace: Pace,
+    policy: RefreshPolicy,
     proxy: Option<EgressProxy>,
     /// Whether it is asked although it has inline keys.
-    discovers: bool,
+    allow_discovery: bool,
     /// The keys in the settings, which never expire.
-    inline: Option<Arc<Fetched>>,
+    inline: Option<Arc<CachedKeys>>,
     /// The keys that were fetched last, together with the inline ones.
-    keys: ArcSwapOption<Fetched>,
+    keys: ArcSwapOption<CachedKeys>,
     /// When the issuer was last asked. Held while it is, so that nobody asks twice.
-    asked: Arc<Mutex<Option<Instant>>>,
+    last_attempt: Arc<Mutex<Option<Instant>>>,
 }
 
-struct Fetched {
+struct CachedKeys {
     keys: KeySet,
-    at: Instant,
+    fetched_at: Instant,
     /// By these keys.
     verified: VerifiedTokens,
 }
 
-impl Fetched {
-    fn now(keys: KeySet) -> Arc<Self> {
+impl CachedKeys {
+    fn new(keys: KeySet) -> Arc<Self> {
         Arc::new(Self {
             keys,
-            at: Instant::now(),
+            fetched_at: Instant::now(),
             verified: VerifiedTokens::default(),
         })
     }
 }
 
 impl TrustedIssuer {
-    fn new(settings: Issuer, pace: Pace) -> Self {
+    fn new(settings: Issuer, policy: RefreshPolicy) -> Self {
         Self {
-            inline: inline_keys(&settings).map(Fetched::now),
+            inline: inline_keys(&settings).map(CachedKeys::new),
             keys: ArcSwapOption::empty(),
             proxy: None,
-            discovers: false,
+            allow_discovery: false,
             settings,
-            pace,
-            asked: Arc::default(),
+            policy,
+            last_attempt: Arc::default(),
         }
     }
 
@@ -186,9 +191,9 @@ impl TrustedIssuer {
     }
 
     /// The keys, if they are not too old.
-    fn usable(&self) -> Result<Arc<Fetched>, TokenError> {
-        let known = self.keys.load_full();
-        let fetched = known.filter(|known| known.at.elapsed() <= self.pace.keep_at_most);
+    fn usable_keys(&self) -> Result<Arc<CachedKeys>, TokenError> {
+        let cached = self.keys.load_full();
+        let fetched = cached.filter(|cached| cached.fetched_at.elapsed() <= self.policy.max_key_age);
         let usable = fetched.or_else(|| self.inline.clone());
         usable.ok_or_else(|| TokenError::KeysUnavailable {
             realm: self.settings.realm.clone(),
@@ -196,39 +201,41 @@ impl TrustedIssuer {
     }
 
     /// The holder of the token that `text` is, remembered from now on.
-    fn verify(&self, (text, token): (&str, &Token<'_>), now: Timestamp) -> Result<Holder, TokenError> {
-        let usable = self.usable()?;
+    fn verify(&self, (text, token): (&str, &Token<'_>), now: Timestamp) -> Result<VerifiedLogin, TokenError> {
+        let usable = self.usable_keys()?;
         let claims = token.verify(&self.settings.algorithms, &usable.keys)?;
-        let holder = claims::holder(claims, &self.settings, now)?;
-        usable.verified.remember(Digest::of(text.as_bytes()), holder.clone());
-        Ok(holder)
+        let verified_login = claims::validate_claims(claims, &self.settings, now)?;
+        usable
+            .verified
+            .insert(Digest::of(text.as_bytes()), verified_login.clone());
+        Ok(verified_login)
     }
 
     /// Fetches the keys if they are older than `age` and the issuer was not asked just now.
-    async fn refresh(self: &Arc<Self>, age: Duration) {
-        if self.is_inline() && !self.discovers {
+    async fn refresh(self: &Arc<Self>, max_age: Duration) {
+        if self.is_inline() && !self.allow_discovery {
             return;
         }
         let before = self.keys.load_full();
-        let mut asked = Arc::clone(&self.asked).lock_owned().await;
+        let mut last_attempt = Arc::clone(&self.last_attempt).lock_owned().await;
         // Whoever held the lock may have done it.
         let current = self.keys.load_full();
-        let is_new = match (&before, &current) {
-            (Some(before), Some(current)) => current.at > before.at,
+        let was_refreshed = match (&before, &current) {
+            (Some(before), Some(current)) => current.fetched_at > before.fetched_at,
             (None, Some(_)) => true,
             (_, None) => false,
         };
-        let is_young = current.is_some_and(|known| known.at.elapsed() < age);
-        let is_asked = asked.is_some_and(|at| at.elapsed() < self.pace.ask_at_most_every);
-        if is_new || is_young || is_asked {
+        let is_fresh = current.is_some_and(|cached| cached.fetched_at.elapsed() < max_age);
+        let is_rate_limited = last_attempt.is_some_and(|at| at.elapsed() < self.policy.min_fetch_interval);
+        if was_refreshed || is_fresh || is_rate_limited {
             return;
         }
-        *asked = Some(Instant::now());
+        *last_attempt = Some(Instant::now());
         // In a task of its own: a caller who hangs up must not use up the attempt that others wait for.
         let issuer = Arc::clone(self);
         let fetching = tokio::spawn(async move {
             issuer.update().await;
-            drop(asked);
+            drop(last_attempt);
         });
         drop(fetching.await);
     }
@@ -237,7 +244,7 @@ impl TrustedIssuer {
         match self.fetch().await {
             Ok(fetched) => {
                 let keys = inline_keys(&self.settings).unwrap_or_default().with(fetched);
-                self.keys.store(Some(Fetched::now(keys)));
+                self.keys.store(Some(CachedKeys::new(keys)));
                 tracing::debug!(realm = self.settings.realm, "the keys of an issuer are fetched");
             }
             Err(error) => {
@@ -247,13 +254,13 @@ impl TrustedIssuer {
     }
 
     async fn fetch(&self) -> Result<KeySet, FetchError> {
-        let tls = fetch::client(self.settings.ca_pem.as_deref())?;
+        let tls = fetch::tls_config(self.settings.ca_pem.as_deref())?;
         let url = match &self.settings.keys {
             IssuerKeys::Url(url) => url.clone(),
             IssuerKeys::Discovery | IssuerKeys::Inline(_) => self.discover(&tls).await?,
         };
         let text = fetch::get(&url, &tls, self.proxy.as_ref()).await?;
-        KeySet::parse(&text).map_err(|error| FetchError::Rubbish {
+        KeySet::parse(&text).map_err(|error| FetchError::InvalidResponse {
             url,
             reason: error.to_string(),
         })
@@ -264,15 +271,16 @@ impl TrustedIssuer {
         let issuer = &self.settings.url;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let text = fetch::get(&url, tls, self.proxy.as_ref()).await?;
-        let rubbish = |reason: &str| FetchError::Rubbish {
+        let invalid_response = |reason: &str| FetchError::InvalidResponse {
             url: url.clone(),
             reason: reason.to_owned(),
         };
-        let found: Discovery = serde_json::from_str(&text).map_err(|_| rubbish("no issuer with a jwks_uri"))?;
-        if found.issuer != *issuer {
-            return Err(rubbish("it names a different issuer"));
+        let document: DiscoveryDocument =
+            serde_json::from_str(&text).map_err(|_| invalid_response("no issuer with a jwks_uri"))?;
+        if document.issuer != *issuer {
+            return Err(invalid_response("it names a different issuer"));
         }
-        Ok(found.jwks_uri)
+        Ok(document.jwks_uri)
     }
 }
 
@@ -284,7 +292,7 @@ fn inline_keys(settings: &Issuer) -> Option<KeySet> {
 }
 
 #[derive(Deserialize)]
-struct Discovery {
+struct DiscoveryDocument {
     issuer: String,
     jwks_uri: String,
 }

@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 /// Most keys of a set that are looked at.
 const MAX_KEYS: usize = 64;
 /// Most keys that are tried for a token that does not say which one signed it.
-const MAX_TRIES: usize = 8;
+const MAX_KEYS_TRIED: usize = 8;
 /// Longest id of a key in bytes.
 const MAX_KEY_ID_BYTES: usize = 256;
 /// RSA moduli of 2048 to 8192 bits; `jsonwebtoken` alone would accept 1024.
@@ -47,7 +47,7 @@ pub enum JwsError {
 pub struct Token<'t> {
     algorithm: SigningAlgorithm,
     key_id: Option<String>,
-    signed: &'t str,
+    signing_input: &'t str,
     signature: &'t str,
     claims: Map<String, Value>,
 }
@@ -66,12 +66,12 @@ impl<'t> Token<'t> {
         if text.len() > limits::TOKEN.value {
             return Err(JwsError::TooLong);
         }
-        let (signed, signature) = text.rsplit_once('.').ok_or(JwsError::Malformed("it has no parts"))?;
-        let (header, payload) = signed
+        let (signing_input, signature) = text.rsplit_once('.').ok_or(JwsError::Malformed("it has no parts"))?;
+        let (header, payload) = signing_input
             .split_once('.')
             .filter(|(_, payload)| !payload.contains('.'))
             .ok_or(JwsError::Malformed("it does not have three parts"))?;
-        let header: Header = serde_json::from_value(Value::Object(json(header)?))
+        let header: Header = serde_json::from_value(Value::Object(decode_json_object(header)?))
             .map_err(|_| JwsError::Malformed("its header has no algorithm as text"))?;
         if header.crit.is_some() {
             return Err(JwsError::Malformed("its header asks for an extension"));
@@ -80,13 +80,13 @@ impl<'t> Token<'t> {
             return Err(JwsError::Malformed("the id of its key is too long"));
         }
         let algorithm = serde_json::from_value(Value::String(header.alg)).map_err(|_| JwsError::Algorithm)?;
-        bytes(signature)?;
+        decode_base64url(signature)?;
         Ok(Self {
             algorithm,
             key_id: header.kid,
-            signed,
+            signing_input,
             signature,
-            claims: json(payload)?,
+            claims: decode_json_object(payload)?,
         })
     }
 
@@ -100,21 +100,21 @@ impl<'t> Token<'t> {
         if !allowed.contains(&self.algorithm) {
             return Err(JwsError::Algorithm);
         }
-        let named: Vec<&PublicKey> = match &self.key_id {
+        let candidates: Vec<&PublicKey> = match &self.key_id {
             Some(id) => keys.keys.iter().filter(|key| key.id.as_ref() == Some(id)).collect(),
             None => keys.keys.iter().collect(),
         };
-        if named.is_empty() {
+        if candidates.is_empty() {
             return Err(JwsError::UnknownKey);
         }
-        let algorithm = algorithm(self.algorithm);
-        let fitting: Vec<_> = named.into_iter().filter(|key| key.fits(algorithm)).collect();
-        if fitting.is_empty() {
+        let algorithm = to_jwt_algorithm(self.algorithm);
+        let compatible: Vec<_> = candidates.into_iter().filter(|key| key.supports(algorithm)).collect();
+        if compatible.is_empty() {
             return Err(JwsError::Algorithm);
         }
-        let message = self.signed.as_bytes();
+        let message = self.signing_input.as_bytes();
         let verifies = |key| crypto::verify(self.signature, message, key, algorithm).unwrap_or(false);
-        let tried = fitting.into_iter().take(MAX_TRIES);
+        let tried = compatible.into_iter().take(MAX_KEYS_TRIED);
         if tried.filter_map(|key| key.key.as_ref()).any(verifies) {
             return Ok(&self.claims);
         }
@@ -122,7 +122,7 @@ impl<'t> Token<'t> {
     }
 }
 
-const fn algorithm(algorithm: SigningAlgorithm) -> Algorithm {
+const fn to_jwt_algorithm(algorithm: SigningAlgorithm) -> Algorithm {
     match algorithm {
         SigningAlgorithm::Rs256 => Algorithm::RS256,
         SigningAlgorithm::Rs384 => Algorithm::RS384,
@@ -136,14 +136,14 @@ const fn algorithm(algorithm: SigningAlgorithm) -> Algorithm {
     }
 }
 
-fn bytes(part: &str) -> Result<Vec<u8>, JwsError> {
+fn decode_base64url(part: &str) -> Result<Vec<u8>, JwsError> {
     let decoded = URL_SAFE_NO_PAD.decode(part);
     decoded.map_err(|_| JwsError::Malformed("a part is not base64url"))
 }
 
 /// JSON in which no member is there twice, so that nobody reads another one.
-fn json(part: &str) -> Result<Map<String, Value>, JwsError> {
-    let text = String::from_utf8(bytes(part)?).map_err(|_| JwsError::Malformed("a part is not UTF-8"))?;
+fn decode_json_object(part: &str) -> Result<Map<String, Value>, JwsError> {
+    let text = String::from_utf8(decode_base64url(part)?).map_err(|_| JwsError::Malformed("a part is not UTF-8"))?;
     let strict =
         canonical_json_text(&text).map_err(|_| JwsError::Malformed("a part is not JSON, or has a member twice"))?;
     match serde_json::from_str(&strict) {
@@ -164,7 +164,7 @@ struct PublicKey {
     /// What its type and curve are for.
     algorithms: &'static [Algorithm],
     /// The only algorithm the key is for, where the set says so.
-    only: Option<KeyAlgorithm>,
+    declared_algorithm: Option<KeyAlgorithm>,
     /// None if its length is wrong: then it verifies nothing.
     key: Option<DecodingKey>,
 }
@@ -183,7 +183,12 @@ impl KeySet {
     /// Reads a JWKS; keys of unknown kinds, for encryption, or symmetric ones are passed over.
     pub fn parse(text: &str) -> Result<Self, KeySetError> {
         let jwks: Jwks = serde_json::from_str(text).map_err(|_| KeySetError)?;
-        let keys: Vec<_> = jwks.keys.into_iter().filter_map(public_key).take(MAX_KEYS).collect();
+        let keys: Vec<_> = jwks
+            .keys
+            .into_iter()
+            .filter_map(parse_public_key)
+            .take(MAX_KEYS)
+            .collect();
         if keys.is_empty() {
             return Err(KeySetError);
         }
@@ -200,7 +205,7 @@ impl KeySet {
     }
 }
 
-fn public_key(mut value: Value) -> Option<PublicKey> {
+fn parse_public_key(mut value: Value) -> Option<PublicKey> {
     // Members that are not used must not make a key unreadable.
     value
         .as_object_mut()?
@@ -209,12 +214,12 @@ fn public_key(mut value: Value) -> Option<PublicKey> {
     if !matches!(jwk.common.public_key_use, None | Some(PublicKeyUse::Signature)) {
         return None;
     }
-    let length = |part: &str| bytes(part).ok().map(|bytes| bytes.len());
+    let length = |part: &str| decode_base64url(part).ok().map(|bytes| bytes.len());
     let (algorithms, key): (&[Algorithm], _) = match &jwk.algorithm {
         AlgorithmParameters::RSA(rsa) => {
-            let (modulus, exponent) = (unsigned(&rsa.n)?, unsigned(&rsa.e)?);
-            let is_sound = RSA_MODULUS_BYTES.contains(&modulus.len()) && !exponent.is_empty();
-            let key = is_sound.then(|| DecodingKey::from_rsa_raw_components(&modulus, &exponent));
+            let (modulus, exponent) = (decode_unsigned(&rsa.n)?, decode_unsigned(&rsa.e)?);
+            let is_valid = RSA_MODULUS_BYTES.contains(&modulus.len()) && !exponent.is_empty();
+            let key = is_valid.then(|| DecodingKey::from_rsa_raw_components(&modulus, &exponent));
             (AlgorithmFamily::Rsa.algorithms(), key)
         }
         AlgorithmParameters::EllipticCurve(point) => match (&point.curve, length(&point.x)?, length(&point.y)?) {
@@ -224,10 +229,10 @@ fn public_key(mut value: Value) -> Option<PublicKey> {
         },
         AlgorithmParameters::OctetKeyPair(pair) if pair.curve == EllipticCurve::Ed25519 => {
             // `jsonwebtoken` panics on a shorter key and truncates a longer one.
-            let is_sound = length(&pair.x)? == 32;
+            let is_valid = length(&pair.x)? == 32;
             (
                 &[Algorithm::EdDSA],
-                DecodingKey::from_jwk(&jwk).ok().filter(|_| is_sound),
+                DecodingKey::from_jwk(&jwk).ok().filter(|_| is_valid),
             )
         }
         AlgorithmParameters::OctetKeyPair(_) | AlgorithmParameters::OctetKey(_) | AlgorithmParameters::Other(_) | _ => {
@@ -237,19 +242,25 @@ fn public_key(mut value: Value) -> Option<PublicKey> {
     Some(PublicKey {
         id: jwk.common.key_id,
         algorithms,
-        only: jwk.common.key_algorithm,
+        declared_algorithm: jwk.common.key_algorithm,
         key,
     })
 }
 
 /// A big-endian number without leading zeros.
-fn unsigned(part: &str) -> Option<Vec<u8>> {
-    Some(bytes(part).ok()?.into_iter().skip_while(|byte| *byte == 0).collect())
+fn decode_unsigned(part: &str) -> Option<Vec<u8>> {
+    Some(
+        decode_base64url(part)
+            .ok()?
+            .into_iter()
+            .skip_while(|byte| *byte == 0)
+            .collect(),
+    )
 }
 
 impl PublicKey {
-    fn fits(&self, algorithm: Algorithm) -> bool {
-        self.algorithms.contains(&algorithm) && self.only.is_none_or(|only| only == algorithm.into())
+    fn supports(&self, algorithm: Algorithm) -> bool {
+        self.algorithms.contains(&algorithm) && self.declared_algorithm.is_none_or(|only| only == algorithm.into())
     }
 }
 
@@ -267,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn every_algorithm_accepts_its_signature_and_no_other() {
+    fn each_algorithm_accepts_only_valid_signatures() {
         for algorithm in [
             "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
         ] {
@@ -287,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_used_only_with_the_algorithm_that_it_names() {
+    fn key_is_restricted_to_declared_algorithm() {
         let signer = Signer::new("PS256", "one");
         let mut jwk = signer.jwk();
         jwk["alg"] = json!("RS256");
@@ -298,14 +309,14 @@ mod tests {
     fn leading_zeros_and_malformed_unused_members_are_tolerated() {
         let signer = Signer::rs256("one");
         let mut jwk = signer.jwk();
-        let modulus = bytes(jwk["n"].as_str().expect("text")).expect("base64url");
+        let modulus = decode_base64url(jwk["n"].as_str().expect("text")).expect("base64url");
         jwk["n"] = json!(URL_SAFE_NO_PAD.encode([vec![0], modulus].concat()));
         jwk["x5c"] = json!("not a list");
         assert_eq!(verify(&signer.token(&json!({})), &jwk), Ok(()));
     }
 
     #[test]
-    fn a_correct_signature_by_an_rsa_key_of_1024_bits_is_refused() {
+    fn rsa_1024_signature_is_rejected() {
         let modulus = "opHSXXXGJdjt3-su_1BwWcHC1KlGRWMneBwdap-AAe_ju8iqQbKiGt3srHr2Pb9s0vQW36N-YhPtZDS5dN60E93Lv9\
             xJExKILOHPaSxlTLibrexYH6gNuudJER_aAJk9r0IiiWJwHHyqceRwnVYVUBTNM2tl06PtevE56sB8_TU";
         let token = "eyJhbGciOiJSUzI1NiJ9.e30.AZ05u8RxzmN6UAnPZv8_bdMx08u6xe1DP9w0xjOspV9zZyaARx10CUk5Q29M-RJMI\
@@ -319,11 +330,11 @@ mod tests {
     }
 
     #[test]
-    fn an_ed25519_key_of_another_length_verifies_nothing() {
+    fn ed25519_key_with_wrong_length_verifies_nothing() {
         let signer = Signer::new("EdDSA", "one");
         for length in [0, 31, 33] {
             let mut jwk = signer.jwk();
-            let mut key = bytes(jwk["x"].as_str().expect("text")).expect("base64url");
+            let mut key = decode_base64url(jwk["x"].as_str().expect("text")).expect("base64url");
             key.resize(length, 0);
             jwk["x"] = json!(URL_SAFE_NO_PAD.encode(key));
             assert_eq!(verify(&signer.token(&json!({})), &jwk), Err(JwsError::Signature));

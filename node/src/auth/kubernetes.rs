@@ -5,18 +5,22 @@ use confman_api::limits;
 use confman_core::ids::Timestamp;
 use confman_core::login::{LoginToken, LoginTokenError};
 
-use super::claims::Holder;
-use super::directory::Directory;
+use super::claims::VerifiedLogin;
+use super::source::AuthSource;
 
 /// The user of a login token. Says nothing about the request that its proof covers.
-pub(super) fn authenticate(text: &str, directory: &dyn Directory, now: Timestamp) -> Result<Holder, LoginTokenError> {
+pub(super) fn authenticate(
+    text: &str,
+    directory: &dyn AuthSource,
+    now: Timestamp,
+) -> Result<VerifiedLogin, LoginTokenError> {
     if text.len() > limits::TOKEN.value {
         return Err(LoginTokenError::Malformed);
     }
     let token = LoginToken::parse(text)?;
     let cluster_id = directory.cluster_id().ok_or(LoginTokenError::OtherCluster)?;
     let key = directory.stamp_key(&token.stamp.key_id);
-    Ok(Holder {
+    Ok(VerifiedLogin {
         login: token.verify(&cluster_id, key.as_ref(), now)?,
         expires_at: token.stamp.statement.expires_at(),
     })

@@ -15,7 +15,7 @@ pub struct LastUsed {
 
 impl LastUsed {
     /// The key `name` was used at `now`.
-    pub fn note(&self, name: &str, now: Timestamp) {
+    pub fn record(&self, name: &str, now: Timestamp) {
         if let Some(time) = self.times.read().get(name) {
             time.fetch_max(now.as_millis(), Ordering::Relaxed);
             return;
@@ -27,7 +27,7 @@ impl LastUsed {
     }
 
     /// When the key `name` was last used here since the node started.
-    pub fn of(&self, name: &str) -> Option<Timestamp> {
+    pub fn get(&self, name: &str) -> Option<Timestamp> {
         let times = self.times.read();
         times
             .get(name)
@@ -40,14 +40,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_use_counts_and_memory_is_bounded() {
+    fn latest_use_wins_and_memory_is_bounded() {
         let used = LastUsed::default();
-        assert_eq!(used.of("reader"), None);
-        used.note("reader", Timestamp::from_millis(20));
-        used.note("reader", Timestamp::from_millis(10));
-        assert_eq!(used.of("reader"), Some(Timestamp::from_millis(20)));
+        assert_eq!(used.get("reader"), None);
+        used.record("reader", Timestamp::from_millis(20));
+        used.record("reader", Timestamp::from_millis(10));
+        assert_eq!(used.get("reader"), Some(Timestamp::from_millis(20)));
         for count in 0..2 * limits::API_KEYS.value {
-            used.note(&format!("key-{count}"), Timestamp::from_millis(1));
+            used.record(&format!("key-{count}"), Timestamp::from_millis(1));
         }
         assert!(used.times.read().len() <= limits::API_KEYS.value);
     }

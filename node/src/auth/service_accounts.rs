@@ -14,23 +14,24 @@ use reqwest::Url;
 use tokio_util::sync::CancellationToken;
 
 use super::jws::{KeySet, KeySetError};
+pub use crate::compat::auth_service_accounts::*;
 
 /// Entry with the `iss` of the tokens, exactly.
-const ISSUER: &str = "issuer";
+const ISSUER_FILE: &str = "issuer";
 /// Entry with its public keys.
-const JWKS: &str = "jwks";
+const JWKS_FILE: &str = "jwks";
 /// What a token must name as `aud`.
 const AUDIENCE: &str = "confman";
 /// A mounted `ConfigMap` changes a minute after it was written; looking more often than this gains nothing.
-const LOOK_AGAIN: Duration = Duration::from_secs(5);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Why the folder says nothing that can be used.
 #[derive(Debug, thiserror::Error)]
-enum FolderError {
+enum LoadError {
     #[error("it cannot be read")]
     Read(#[from] std::io::Error),
-    #[error("it must have both {ISSUER} and {JWKS}")]
-    Half,
+    #[error("it must have both {ISSUER_FILE} and {JWKS_FILE}")]
+    Incomplete,
     #[error(transparent)]
     Invalid(#[from] IdentityError),
     #[error(transparent)]
@@ -53,14 +54,14 @@ pub enum KeyDiscovery {
 impl KeyDiscovery {
     fn allows(self, url: &str) -> bool {
         match self {
-            Self::Auto => Url::parse(url).is_ok_and(|url| url.domain().is_some_and(is_managed)),
+            Self::Auto => Url::parse(url).is_ok_and(|url| url.domain().is_some_and(is_cloud_provider_host)),
             Self::Always => true,
             Self::Never => false,
         }
     }
 }
 
-fn is_managed(host: &str) -> bool {
+fn is_cloud_provider_host(host: &str) -> bool {
     match host.split('.').collect::<Vec<_>>()[..] {
         // With `s3…` as its region, this would be somebody's bucket.
         ["oidc", "eks", region, "amazonaws", "com"] | ["oidc", "eks", region, "amazonaws", "com", "cn"] => {
@@ -73,12 +74,12 @@ fn is_managed(host: &str) -> bool {
 
 /// What the folder says now. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct ServiceAccounts {
+pub struct ServiceAccountIssuer {
     issuer: Arc<ArcSwapOption<Issuer>>,
     discovery: KeyDiscovery,
 }
 
-impl ServiceAccounts {
+impl ServiceAccountIssuer {
     /// Without an issuer until a folder is loaded.
     pub fn new(discovery: KeyDiscovery) -> Self {
         Self {
@@ -98,30 +99,34 @@ impl ServiceAccounts {
     }
 
     /// Reads `folder`, so that a node knows the issuer before it answers anybody.
-    pub fn load(&self, folder: &Path) {
-        if let Err(error) = read(folder).map(|found| self.take_up(found)) {
-            tell(&with_causes(&error));
+    pub fn load(&self, dir: &Path) {
+        if let Err(error) = read(dir).map(|found| self.update(found)) {
+            log_load_error(&with_causes(&error));
         }
     }
 
     /// Takes up what changes in `folder`, until `stop`. What cannot be used is logged, and the last issuer stays trusted.
-    pub async fn follow(self, folder: PathBuf, stop: CancellationToken) {
-        let mut told = None;
-        while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
-            let path = folder.clone();
+    pub async fn follow(self, dir: PathBuf, stop: CancellationToken) {
+        let mut last_logged = None;
+        while stop
+            .run_until_cancelled(tokio::time::sleep(RELOAD_INTERVAL))
+            .await
+            .is_some()
+        {
+            let path = dir.clone();
             let Ok(found) = tokio::task::spawn_blocking(move || read(&path)).await else {
                 return;
             };
-            let error = found.map(|found| self.take_up(found)).err();
+            let error = found.map(|found| self.update(found)).err();
             let error = error.map(|error| with_causes(&error));
-            if let Some(error) = error.as_ref().filter(|_| told != error) {
-                tell(error);
+            if let Some(error) = error.as_ref().filter(|_| last_logged != error) {
+                log_load_error(error);
             }
-            told = error;
+            last_logged = error;
         }
     }
 
-    fn take_up(&self, found: Option<Issuer>) {
+    fn update(&self, found: Option<Issuer>) {
         if self.issuer.load().as_deref() == found.as_ref() {
             return;
         }
@@ -132,14 +137,14 @@ impl ServiceAccounts {
 }
 
 /// `identity`, with `mounted` as its issuer of service accounts unless it has one of its own: that was agreed to.
-pub fn trust(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
-    let is_there = |own: &Issuer, new: &Issuer| own.realm == new.realm || own.url == new.url;
-    let new = mounted.filter(|new| !identity.issuers.iter().any(|own| is_there(own, new)));
+pub fn add_mounted_issuer(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
+    let conflicts = |own: &Issuer, new: &Issuer| own.realm == new.realm || own.url == new.url;
+    let new = mounted.filter(|new| !identity.issuers.iter().any(|own| conflicts(own, new)));
     identity.issuers.extend(new.cloned());
     identity
 }
 
-fn tell(error: &str) {
+fn log_load_error(error: &str) {
     tracing::error!(
         error,
         "the issuer of service accounts cannot be used; the previous one stays trusted"
@@ -147,19 +152,19 @@ fn tell(error: &str) {
 }
 
 /// The issuer that `folder` names; none where it is empty or not there.
-fn read(folder: &Path) -> Result<Option<Issuer>, FolderError> {
-    let entry = |name| match std::fs::read_to_string(folder.join(name)) {
+fn read(dir: &Path) -> Result<Option<Issuer>, LoadError> {
+    let entry = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         found => found.map(Some),
     };
-    match (entry(ISSUER)?, entry(JWKS)?) {
-        (Some(url), Some(jwks)) => issuer(url.trim(), jwks).map(Some),
+    match (entry(ISSUER_FILE)?, entry(JWKS_FILE)?) {
+        (Some(url), Some(jwks)) => build_issuer(url.trim(), jwks).map(Some),
         (None, None) => Ok(None),
-        (Some(_), None) | (None, Some(_)) => Err(FolderError::Half),
+        (Some(_), None) | (None, Some(_)) => Err(LoadError::Incomplete),
     }
 }
 
-fn issuer(url: &str, jwks: String) -> Result<Issuer, FolderError> {
+fn build_issuer(url: &str, jwks: String) -> Result<Issuer, LoadError> {
     KeySet::parse(&jwks)?;
     let issuer = Issuer {
         realm: KUBERNETES_REALM.to_owned(),
@@ -196,48 +201,48 @@ pub(super) mod tests {
 
     /// The issuer of a folder with these entries.
     pub(in crate::auth) fn mounted(url: &str, jwks: &str) -> Issuer {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        write(folder.path(), url, jwks);
-        read(folder.path()).expect("it can be used").expect("an issuer")
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        write(dir.path(), url, jwks);
+        read(dir.path()).expect("it can be used").expect("an issuer")
     }
 
-    fn write(folder: &Path, url: &str, jwks: &str) {
-        std::fs::write(folder.join(ISSUER), url).expect("the entry can be written");
-        std::fs::write(folder.join(JWKS), jwks).expect("the entry can be written");
+    fn write(dir: &Path, url: &str, jwks: &str) {
+        std::fs::write(dir.join(ISSUER_FILE), url).expect("the entry can be written");
+        std::fs::write(dir.join(JWKS_FILE), jwks).expect("the entry can be written");
     }
 
     #[test]
-    fn the_folder_is_believed_while_it_can_be_used_and_the_last_issuer_stays_where_it_cannot() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let accounts = ServiceAccounts::default();
-        let known = |url: &str, jwks: &str| {
-            write(folder.path(), url, jwks);
-            accounts.load(folder.path());
+    fn invalid_mount_keeps_previous_issuer() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let accounts = ServiceAccountIssuer::default();
+        let load_url = |url: &str, jwks: &str| {
+            write(dir.path(), url, jwks);
+            accounts.load(dir.path());
             accounts.issuer().map(|issuer| issuer.url.clone())
         };
-        accounts.load(&folder.path().join("missing"));
+        accounts.load(&dir.path().join("missing"));
         assert_eq!(accounts.issuer(), None);
-        assert_eq!(known(URL, KEYS).as_deref(), Some(URL));
+        assert_eq!(load_url(URL, KEYS).as_deref(), Some(URL));
         for (url, jwks) in [
             ("http://plain", KEYS),
             ("", KEYS),
             (URL, "{}"),
             (URL, r#"{"keys": [{}]}"#),
         ] {
-            assert_eq!(known(url, jwks).as_deref(), Some(URL), "{url} {jwks}");
+            assert_eq!(load_url(url, jwks).as_deref(), Some(URL), "{url} {jwks}");
         }
-        assert_eq!(known("https://next", KEYS).as_deref(), Some("https://next"));
-        std::fs::remove_file(folder.path().join(JWKS)).expect("it is there");
-        accounts.load(folder.path());
+        assert_eq!(load_url("https://next", KEYS).as_deref(), Some("https://next"));
+        std::fs::remove_file(dir.path().join(JWKS_FILE)).expect("it is there");
+        accounts.load(dir.path());
         assert!(accounts.issuer().is_some(), "half of it is a mistake");
-        std::fs::remove_file(folder.path().join(ISSUER)).expect("it is there");
-        accounts.load(folder.path());
+        std::fs::remove_file(dir.path().join(ISSUER_FILE)).expect("it is there");
+        accounts.load(dir.path());
         assert_eq!(accounts.issuer(), None, "nobody is trusted any more");
     }
 
     #[test]
-    fn by_default_only_issuers_hosted_by_a_cloud_provider_are_asked() {
-        for (url, is_asked) in [
+    fn auto_discovery_allows_only_cloud_provider_issuers() {
+        for (url, is_allowed) in [
             ("https://oidc.eks.us-west-2.amazonaws.com/id/8EBD", true),
             ("https://oidc.eks.cn-north-1.amazonaws.com.cn/id/8EBD", true),
             (
@@ -251,19 +256,22 @@ pub(super) mod tests {
             ("https://container.googleapis.com.example.com", false),
             ("https://container.googleapis.com@example.com", false),
         ] {
-            assert_eq!(KeyDiscovery::Auto.allows(url), is_asked, "{url}");
+            assert_eq!(KeyDiscovery::Auto.allows(url), is_allowed, "{url}");
             assert!(KeyDiscovery::Always.allows(url) && !KeyDiscovery::Never.allows(url));
         }
     }
 
     #[test]
-    fn an_issuer_that_the_cluster_has_agreed_to_is_not_replaced() {
+    fn approved_issuer_takes_precedence_over_mounted() {
         let mounted = mounted(URL, KEYS);
         let with = |issuers: Vec<Issuer>| Identity {
             issuers,
             ..Identity::default()
         };
-        assert_eq!(trust(with(vec![]), Some(&mounted)), with(vec![mounted.clone()]));
+        assert_eq!(
+            add_mounted_issuer(with(vec![]), Some(&mounted)),
+            with(vec![mounted.clone()])
+        );
         let own = Issuer {
             url: "https://other".to_owned(),
             ..mounted.clone()
@@ -273,8 +281,11 @@ pub(super) mod tests {
             subjects: IssuerSubjects::People,
             ..mounted.clone()
         };
-        for agreed in [own, people] {
-            assert_eq!(trust(with(vec![agreed.clone()]), Some(&mounted)).issuers, [agreed]);
+        for approved in [own, people] {
+            assert_eq!(
+                add_mounted_issuer(with(vec![approved.clone()]), Some(&mounted)).issuers,
+                [approved]
+            );
         }
     }
 }

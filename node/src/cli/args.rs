@@ -88,17 +88,17 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_TRUSTED_PROXIES", value_delimiter = ',')]
     pub trusted_proxies: Vec<Network>,
     /// Maximum client connections, not counting those that carry a stream or long poll.
-    #[arg(long, env = "CONFMAN_MAX_CONNECTIONS", default_value_t = limits::CONNECTIONS.value, value_parser = count(2))]
+    #[arg(long, env = "CONFMAN_MAX_CONNECTIONS", default_value_t = limits::CONNECTIONS.value, value_parser = count_parser(2))]
     pub max_connections: usize,
     /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.
-    #[arg(long, env = "CONFMAN_MAX_CONNECTIONS_PER_ADDRESS", value_parser = count(1))]
+    #[arg(long, env = "CONFMAN_MAX_CONNECTIONS_PER_ADDRESS", value_parser = count_parser(1))]
     pub max_connections_per_address: Option<usize>,
     /// Maximum concurrent streams and long polls. Default: 16 per MiB of the memory limit, at most 16384.
-    #[arg(long, env = "CONFMAN_MAX_WATCHES", value_parser = count(2))]
+    #[arg(long, env = "CONFMAN_MAX_WATCHES", value_parser = count_parser(2))]
     pub max_watches: Option<usize>,
     /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default: three
     /// quarters of `--max-watches`.
-    #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", value_parser = count(1))]
+    #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", value_parser = count_parser(1))]
     pub max_watches_per_principal: Option<usize>,
     /// Memory in bytes that request bodies, storage and caches are sized for, between 256 MiB and 8 GiB. Default: the
     /// container's limit, else 1 GiB.
@@ -466,8 +466,8 @@ pub const fn default_disk_reserve_bytes() -> u64 {
     256 << 20
 }
 
-fn count(least: u64) -> RangedU64ValueParser<usize> {
-    RangedU64ValueParser::new().range(least..=1_000_000)
+fn count_parser(min: u64) -> RangedU64ValueParser<usize> {
+    RangedU64ValueParser::new().range(min..=1_000_000)
 }
 
 fn parse_time(text: &str) -> Result<Timestamp, String> {

@@ -13,10 +13,11 @@ use confman_core::ids::Timestamp;
 
 pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
+pub use crate::compat::cli_audit::*;
 
 /// What a verified export is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified {
+pub struct VerifiedExport {
     /// Number of events, hidden ones included.
     pub events: u64,
     /// Number of events that are not shown.
@@ -29,7 +30,7 @@ pub struct Verified {
 
 /// Why an export does not verify.
 #[derive(Debug, thiserror::Error)]
-pub enum Finding {
+pub enum VerifyError {
     /// It cannot be read.
     #[error("line {line} cannot be read")]
     Read {
@@ -118,8 +119,8 @@ fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
     Ok(Box::new(BufReader::new(opened)))
 }
 
-fn report(verified: &Verified) -> io::Result<()> {
-    let Verified {
+fn report(verified: &VerifiedExport) -> io::Result<()> {
+    let VerifiedExport {
         events,
         hidden,
         hash,
@@ -146,8 +147,8 @@ fn report(verified: &Verified) -> io::Result<()> {
 ///
 /// # Errors
 /// The first thing that is wrong.
-pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verified, Finding> {
-    let mut walk = Walk {
+pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<VerifiedExport, VerifyError> {
+    let mut verifier = ExportVerifier {
         lines: 0,
         chain: Chain::default(),
         hidden: 0,
@@ -155,30 +156,30 @@ pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verifie
         anchor,
     };
     let mut line = Vec::new();
-    while read_line(&mut input, &mut line, walk.lines + 1)? {
-        walk.take(&line)?;
+    while read_line(&mut input, &mut line, verifier.lines + 1)? {
+        verifier.push_line(&line)?;
     }
-    walk.finish()
+    verifier.finish()
 }
 
 /// Reads the next line, without its newline; false behind the last.
-fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Result<bool, Finding> {
+fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Result<bool, VerifyError> {
     line.clear();
     let limit = limits::AUDIT_LINE.value;
     let read = input.by_ref().take(limit as u64 + 1).read_until(b'\n', line);
-    read.map_err(|source| Finding::Read { line: number, source })?;
+    read.map_err(|source| VerifyError::Read { line: number, source })?;
     if line.last() == Some(&b'\n') {
         line.pop();
         return Ok(true);
     }
     if line.len() > limit {
-        return Err(Finding::TooLong { line: number });
+        return Err(VerifyError::TooLong { line: number });
     }
     Ok(!line.is_empty())
 }
 
 /// How far a verification is.
-struct Walk {
+struct ExportVerifier {
     lines: u64,
     chain: Chain,
     hidden: u64,
@@ -186,16 +187,16 @@ struct Walk {
     anchor: Option<Anchor>,
 }
 
-impl Walk {
-    fn take(&mut self, line: &[u8]) -> Result<(), Finding> {
+impl ExportVerifier {
+    fn push_line(&mut self, line: &[u8]) -> Result<(), VerifyError> {
         self.lines += 1;
         let line_number = self.lines;
-        let malformed = |detail: String| Finding::Malformed {
+        let malformed = |detail: String| VerifyError::Malformed {
             line: line_number,
             detail,
         };
         let misplaced = |detail| {
-            Err(Finding::Misplaced {
+            Err(VerifyError::Misplaced {
                 line: line_number,
                 detail,
             })
@@ -207,24 +208,24 @@ impl Walk {
         let pushed = match AuditLine::parse(text).map_err(|error| malformed(error.to_string()))? {
             AuditLine::Begin(_) if line_number == 1 => return Ok(()),
             AuditLine::Begin(_) => return misplaced("it begins an export"),
-            AuditLine::End(end) => return self.end(end),
+            AuditLine::End(end) => return self.check_end_line(end),
             AuditLine::Event(event) => self.chain.push(&event),
             AuditLine::Hidden(stub) => {
                 self.hidden += 1;
                 self.chain.push_hidden(&stub)
             }
         };
-        pushed.map_err(|error| Finding::Chain {
+        pushed.map_err(|error| VerifyError::Chain {
             line: line_number,
             error,
         })?;
         self.compare_with_anchor()
     }
 
-    fn compare_with_anchor(&self) -> Result<(), Finding> {
+    fn compare_with_anchor(&self) -> Result<(), VerifyError> {
         let given = self.chain.hash();
         match self.anchor {
-            Some(anchor) if anchor.count == self.chain.count() && anchor.hash != given => Err(Finding::OtherHead {
+            Some(anchor) if anchor.count == self.chain.count() && anchor.hash != given => Err(VerifyError::OtherHead {
                 line: self.lines,
                 anchor,
                 given,
@@ -233,7 +234,7 @@ impl Walk {
         }
     }
 
-    fn end(&mut self, end: AuditEnd) -> Result<(), Finding> {
+    fn check_end_line(&mut self, end: AuditEnd) -> Result<(), VerifyError> {
         let line = self.lines;
         let head = AuditHead {
             count: end.count,
@@ -241,9 +242,9 @@ impl Walk {
             time: Timestamp::default(),
         };
         let ended = self.chain.finish(&head);
-        ended.map_err(|error| Finding::Chain { line, error })?;
+        ended.map_err(|error| VerifyError::Chain { line, error })?;
         if end.hidden != self.hidden {
-            return Err(Finding::HiddenCount {
+            return Err(VerifyError::HiddenCount {
                 line,
                 expected: end.hidden,
                 given: self.hidden,
@@ -253,15 +254,15 @@ impl Walk {
         Ok(())
     }
 
-    fn finish(self) -> Result<Verified, Finding> {
+    fn finish(self) -> Result<VerifiedExport, VerifyError> {
         let events = self.chain.count();
         if let Some(anchor) = self.anchor.filter(|anchor| anchor.count > events) {
-            return Err(Finding::BeforeHead {
+            return Err(VerifyError::BeforeHead {
                 given: events,
                 expected: anchor.count,
             });
         }
-        Ok(Verified {
+        Ok(VerifiedExport {
             events,
             hidden: self.hidden,
             hash: self.chain.hash(),

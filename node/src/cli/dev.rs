@@ -1,8 +1,8 @@
 //! `confman-node dev`: one node without Kubernetes and TLS, and without approval where nobody asks for it, for trying the
 //! interface: as a program by an API key, or as two people by tokens.
 
-mod kept;
 mod people;
+mod persistent_file;
 mod samples;
 
 use std::io::Write as _;
@@ -23,19 +23,20 @@ use confman_store::Member;
 use openraft::errors::{InitializeError, RaftError};
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::kept::kept;
-pub use self::people::People;
+pub use self::people::DevUsers;
 use self::people::{NAMES, TOKEN_HOURS};
+use self::persistent_file::read_or_create;
 use super::args::DevArgs;
 use crate::auth::api_keys;
 use crate::auth::credential::Credential;
 use crate::auth::service_accounts::KeyDiscovery;
 use crate::budget::MemoryBudget;
+pub use crate::compat::cli_dev::*;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::node::{ApiKeySource, Node, NodeOptions};
 use crate::raft::RaftTiming;
-use crate::raft::propose::Origin;
+use crate::raft::propose::WriteOrigin;
 use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks;
 use crate::telemetry::spans;
@@ -52,34 +53,34 @@ curl -sS -H "X-API-Key: $KEY" $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" -H 'Accept: text/plain' $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" $url/audit"#;
 /// The main job by two people, as commands for a shell that knows `url`, `ADA` and `BOB`.
-const PEOPLE: &str = include_str!("dev/people.txt").trim_ascii_end();
+const REVIEW_WALKTHROUGH: &str = include_str!("dev/people.txt").trim_ascii_end();
 
 /// Runs until Ctrl-C; a temporary folder goes away with it.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let folder = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
-    crate::cli::run::block_on(serve(&folder, args.port, args.samples, args.webhooks.options(true)))
+    let dir = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
+    crate::cli::run::block_on(serve(&dir, args.port, args.samples, args.webhooks.options(true)))
 }
 
-async fn serve(folder: &Path, port: u16, with_samples: bool, webhooks: webhooks::Options) -> anyhow::Result<()> {
+async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Options) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
-    let key = kept(folder, "api-key", || {
+    let key = read_or_create(dir, "api-key", || {
         Ok(api_keys::generate("dev").context("no randomness")?.into_bytes())
     })?;
     let key = String::from_utf8(key).context("the file api-key is damaged")?;
-    let node = start(folder, port, &key, webhooks).await?;
-    let people = People::of(folder)?;
+    let node = start(dir, port, &key, webhooks).await?;
+    let users = DevUsers::load(dir)?;
     let samples = if with_samples {
         let url = format!("http://{}", node.addresses().http);
-        let prepared = samples::prepare(&url, &people).await;
+        let prepared = samples::prepare(&url, &users).await;
         Some(prepared.context("cannot add the sample data")?)
     } else {
         None
     };
-    if let Err(error) = print_welcome(&node, folder, &key, &people, samples.as_deref()) {
+    if let Err(error) = print_welcome(&node, dir, &key, &users, samples.as_deref()) {
         // `dev | head -1` closes the pipe; the node serves all the same.
         tracing::warn!(%error, "the welcome cannot be written");
     }
@@ -94,11 +95,11 @@ async fn serve(folder: &Path, port: u16, with_samples: bool, webhooks: webhooks:
 }
 
 /// Starts one node on the loopback and bootstraps it.
-pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
+pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-    let cluster_id = cluster_id(folder)?;
+    let cluster_id = cluster_id(dir)?;
     let node = Node::start(NodeOptions {
-        data_dir: folder.join("node"),
+        data_dir: dir.join("node"),
         http_address: loopback(port),
         internal_address: None,
         peer_address: loopback(0),
@@ -114,7 +115,7 @@ pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Opti
         service_account_issuer_dir: None,
         service_account_key_discovery: KeyDiscovery::Never,
         egress_proxy: None,
-        sealing_keys: Some(sealing_keys(folder)?),
+        sealing_keys: Some(sealing_keys(dir)?),
         bootstrap_token_file: None,
         cluster_id: cluster_id.clone(),
         snapshot_log_bytes: 64 << 20,
@@ -132,35 +133,33 @@ pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Opti
     })
     .await
     .context("the node cannot start")?;
-    let people = People::of(folder)?;
-    bootstrap(&node, cluster_id, &people).await?;
+    let users = DevUsers::load(dir)?;
+    bootstrap(&node, cluster_id, &users).await?;
     node.app()
         .sample_users
-        .get_or_init(|| Box::new(move || people.sample_users()));
+        .get_or_init(|| Box::new(move || users.sample_users()));
     Ok(node)
 }
 
 /// The id of the cluster in `folder`; a new one for an empty folder.
-fn cluster_id(folder: &Path) -> anyhow::Result<ClusterId> {
-    let text = kept(folder, "cluster-id", || {
-        Ok(uuid::Uuid::new_v4().to_string().into_bytes())
-    })?;
+fn cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
+    let text = read_or_create(dir, "cluster-id", || Ok(uuid::Uuid::new_v4().to_string().into_bytes()))?;
     let text = String::from_utf8(text).context("the file cluster-id is damaged")?;
     ClusterId::parse(text.trim()).context("the file cluster-id is damaged")
 }
 
 /// The file of the key that seals secrets in `folder`; a new key for an empty one.
-fn sealing_keys(folder: &Path) -> anyhow::Result<PathBuf> {
+fn sealing_keys(dir: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
-    kept(folder, name, || {
+    read_or_create(dir, name, || {
         let mut key = [0; 32];
         getrandom::fill(&mut key).context("no randomness for the encryption key")?;
         Ok(format!("dev:{}\n", STANDARD.encode(key)).into_bytes())
     })?;
-    Ok(folder.join(name))
+    Ok(dir.join(name))
 }
 
-async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyhow::Result<()> {
+async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyhow::Result<()> {
     let app = node.app();
     let address = node.addresses().peer.to_string();
     let members = std::collections::BTreeMap::from([(*app.raft.node_id(), Member { address })]);
@@ -168,10 +167,10 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
         Err(error) => anyhow::bail!("raft cannot be initialised: {error}"),
     }
-    let own = *app.raft.node_id();
+    let node_id = *app.raft.node_id();
     app.raft
         .wait(Some(LEADER_TIMEOUT))
-        .current_leader(own, "this node leads")
+        .current_leader(node_id, "this node leads")
         .await?;
     // An existing cluster may be at a version that does not allow this command.
     if app.reader.state().cluster().is_some() {
@@ -182,7 +181,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         kubernetes_namespace: "dev".to_owned(),
         name: "dev".to_owned(),
         root_admins: std::iter::once(Principal::api_key(KEY_NAME))
-            .chain(People::principals())
+            .chain(DevUsers::principals())
             .collect(),
         workflow: Workflow {
             require_approval: false,
@@ -190,20 +189,20 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         },
         history_retention: None,
         stamp_key: None,
-        identity: people.identity().with_defaults(),
+        identity: users.identity().with_defaults(),
         delegations: Delegations::default(),
         initial_version: Some(EFFECTIVE_VIEWS),
     });
-    let origin = Origin {
+    let origin = WriteOrigin {
         credential: Credential::Courier,
         trace_id: None,
         idempotency: None,
     };
-    let answered = app.proposer.propose(command, origin).await?;
-    answered.verdict.map(drop).map_err(anyhow::Error::from)
+    let result = app.proposer.propose(command, origin).await?;
+    result.verdict.map(drop).map_err(anyhow::Error::from)
 }
 
-fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People, samples: Option<&str>) -> std::io::Result<()> {
+fn print_welcome(node: &Node, dir: &Path, key: &str, users: &DevUsers, samples: Option<&str>) -> std::io::Result<()> {
     let url = format!("http://{}", node.addresses().http);
     let mut out = std::io::stdout().lock();
     writeln!(
@@ -214,16 +213,16 @@ fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People, samples
          Console: {url}/ui/\n\n\
          Paste this into a second terminal. Ada and Bob are admins; their tokens expire in {TOKEN_HOURS} hours.\n\n\
          export url={url}/api/v1 KEY={key}",
-        folder.display(),
+        dir.display(),
         node.addresses().metrics,
     )?;
     for name in NAMES {
         let variable = name.to_uppercase();
-        writeln!(out, "export {variable}='Authorization: Bearer {}'", people.token(name))?;
+        writeln!(out, "export {variable}='Authorization: Bearer {}'", users.token(name))?;
     }
     match samples {
         Some(commands) => writeln!(out, "{commands}")?,
-        None => writeln!(out, "{DIRECT_WRITE}\n{PEOPLE}")?,
+        None => writeln!(out, "{DIRECT_WRITE}\n{REVIEW_WALKTHROUGH}")?,
     }
     writeln!(out, "\nCtrl-C stops it.")?;
     out.flush()

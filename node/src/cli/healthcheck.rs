@@ -10,7 +10,7 @@ use super::args::HealthcheckArgs;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Probe answers are short.
-const MAX_ANSWER_BYTES: u64 = 16 * 1024;
+const MAX_RESPONSE_BYTES: u64 = 16 * 1024;
 
 /// Runs `healthcheck`; an error is the answer "no".
 pub fn run(args: &HealthcheckArgs) -> anyhow::Result<()> {
@@ -23,12 +23,12 @@ pub fn run(args: &HealthcheckArgs) -> anyhow::Result<()> {
         "GET {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n\r\n",
         args.address
     )?;
-    let mut answer = String::new();
+    let mut response = String::new();
     stream
-        .take(MAX_ANSWER_BYTES)
-        .read_to_string(&mut answer)
+        .take(MAX_RESPONSE_BYTES)
+        .read_to_string(&mut response)
         .context("no answer")?;
-    let status = answer.lines().next().unwrap_or("");
+    let status = response.lines().next().unwrap_or("");
     anyhow::ensure!(status.starts_with("HTTP/1.1 200"), "the node answered {status:?}");
     Ok(())
 }

@@ -14,7 +14,7 @@ use super::args::{IssueArgs, KeysArgs, KeysCommand, ServerArgs};
 use crate::auth::api_keys::{digest_of, generate};
 
 /// Longest wait for one answer.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs `keys`.
 pub fn run(args: &KeysArgs) -> anyhow::Result<()> {
@@ -31,13 +31,13 @@ pub fn run(args: &KeysArgs) -> anyhow::Result<()> {
             writeln!(out, "{}", digest_of(line.trim()))?;
             Ok(())
         }
-        KeysCommand::Issue(args) => wait_for(issue(args, &mut out)),
-        KeysCommand::List(server) => wait_for(list(server, &mut out)),
-        KeysCommand::Revoke { name, server } => wait_for(revoke(name, server)),
+        KeysCommand::Issue(args) => block_on(issue(args, &mut out)),
+        KeysCommand::List(server) => block_on(list(server, &mut out)),
+        KeysCommand::Revoke { name, server } => block_on(revoke(name, server)),
     }
 }
 
-fn wait_for(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(work)
 }
@@ -49,7 +49,7 @@ fn client(server: &ServerArgs) -> anyhow::Result<Client> {
         endpoints: server.server.clone(),
         credential: Credential::ApiKey(key.trim().to_owned()),
         ca_pem: server.ca_file.as_deref().map(read).transpose()?,
-        timeout: TIMEOUT,
+        timeout: REQUEST_TIMEOUT,
     })?;
     Ok(client)
 }
@@ -75,7 +75,7 @@ async fn list(server: &ServerArgs, out: &mut impl Write) -> anyhow::Result<()> {
     loop {
         let page = client.issued_keys(&paging).await?;
         for key in &page.items {
-            writeln!(out, "{}", line(key))?;
+            writeln!(out, "{}", format_key(key))?;
         }
         match page.next_page() {
             Some(next) => paging = next,
@@ -85,15 +85,15 @@ async fn list(server: &ServerArgs, out: &mut impl Write) -> anyhow::Result<()> {
 }
 
 /// Name, scope and how it ends, with tabs between.
-fn line(key: &ApiKeyView) -> String {
+fn format_key(key: &ApiKeyView) -> String {
     let namespace = key.scope.namespace.as_ref().map_or("/".to_owned(), ToString::to_string);
     let rights = if key.scope.read_only { "read" } else { "all" };
-    let end = match (key.revoked_at, key.expires_at) {
+    let validity = match (key.revoked_at, key.expires_at) {
         (Some(time), _) => format!("revoked {time}"),
         (None, Some(time)) => format!("until {time}"),
         (None, None) => "forever".to_owned(),
     };
-    format!("{}\t{namespace}\t{rights}\t{end}", key.name)
+    format!("{}\t{namespace}\t{rights}\t{validity}", key.name)
 }
 
 async fn revoke(name: &str, server: &ServerArgs) -> anyhow::Result<()> {

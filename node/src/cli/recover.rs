@@ -12,42 +12,45 @@ use confman_store::{NewCluster, RebuildError, RebuildSummary};
 
 use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use super::run::block_on;
-use crate::http::routes::audit::verify::walk_through;
+use crate::http::routes::audit::verify::verify_chain;
 use crate::tasks::backup::Destination;
-use crate::tasks::backup::fetch::{self, Wanted};
+use crate::tasks::backup::fetch::{self, BackupSelector};
 use crate::time::now;
 
 /// Lists the backups at a place, and says of each whether it can be restored, if that is asked.
 pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
     block_on(async {
         let mut out = std::io::stdout();
-        let mut useless = 0;
-        for backup in crate::tasks::backup::all(&args.backup_url).await? {
+        let mut unrestorable = 0;
+        for backup in crate::tasks::backup::list_all(&args.backup_url).await? {
             writeln!(
                 out,
                 "{}  cluster {}  log {} to {}  {} bytes",
                 backup.name, backup.cluster_id, backup.snapshot_index, backup.last_index, backup.bytes
             )?;
-            let Some(folder) = &args.verify_in else {
+            let Some(dir) = &args.verify_in else {
                 continue;
             };
-            let scratch = tempfile::tempdir_in(folder);
+            let scratch = tempfile::tempdir_in(dir);
             let scratch = scratch.context("--verify-in must name an existing, writable directory")?;
             match verify(&args.backup_url, &backup, scratch).await {
                 Ok(events) => writeln!(out, "  can be restored; its {events} audit events verify")?,
                 Err(error) => {
-                    useless += 1;
+                    unrestorable += 1;
                     writeln!(out, "  CANNOT BE RESTORED: {error:#}")?;
                 }
             }
         }
-        anyhow::ensure!(useless == 0, "{useless} backups cannot be restored: take a new one now");
+        anyhow::ensure!(
+            unrestorable == 0,
+            "{unrestorable} backups cannot be restored: take a new one now"
+        );
         Ok(())
     })
 }
 
 /// Restores `backup` into `folder`, which is removed again; how many audit events it has.
-async fn verify(source: &Destination, backup: &BackupView, folder: tempfile::TempDir) -> anyhow::Result<u64> {
+async fn verify(source: &Destination, backup: &BackupView, dir: tempfile::TempDir) -> anyhow::Result<u64> {
     let new = NewCluster {
         cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
         address: "nowhere:1".to_owned(),
@@ -56,43 +59,43 @@ async fn verify(source: &Destination, backup: &BackupView, folder: tempfile::Tem
         keep_until: None,
         stamp_keys: Vec::new(),
     };
-    let wanted = Wanted {
+    let selector = BackupSelector {
         cluster_id: Some(backup.cluster_id.clone()),
         name: Some(backup.name.clone()),
         at_index: None,
     };
-    let found = fetch::find(source, &wanted).await?;
-    let fetched = fetch::fetch(source, found, &folder.path().join("backup")).await?;
-    let (volume, options) = (folder.path().join("volume"), confman_store::Options::default());
+    let found = fetch::find(source, &selector).await?;
+    let fetched = fetch::fetch(source, found, &dir.path().join("backup")).await?;
+    let (volume, options) = (dir.path().join("volume"), confman_store::Options::default());
     let contents = (fetched.snapshot.as_ref(), fetched.entries()?);
     confman_store::rebuild(&volume, &options, contents, &new).await?;
     let store = confman_store::open(&volume, &options)?;
-    Ok(walk_through(&store.reader)??)
+    Ok(verify_chain(&store.reader)??)
 }
 
 /// Restores a backup into an empty volume.
 pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.new.log.log_format)?;
-    if let Some(why) = not_here(&args) {
-        return nothing_to_do(why);
+    if let Some(reason) = skip_reason(&args) {
+        return report_skipped(reason);
     }
     block_on(async {
         let new = new_cluster(&args.new, RecoveryCause::Backup, args.at_index)?;
-        let wanted = Wanted {
+        let selector = BackupSelector {
             cluster_id: args.from_cluster_id,
             name: args.backup,
             at_index: args.at_index,
         };
         let restore = match confman_store::Restore::begin(&args.new.data_dir, &new) {
             Err(RebuildError::NotEmpty { .. }) if args.once_at.is_some() => {
-                return nothing_to_do("the volume is in use");
+                return report_skipped("the volume is in use");
             }
             begun => begun?,
         };
         let Some(restore) = restore else {
-            return resumed();
+            return report_resumed();
         };
-        let backup = fetch::find(&args.backup_url, &wanted).await?;
+        let backup = fetch::find(&args.backup_url, &selector).await?;
         let name = backup.name.clone();
         let fetched = fetch::fetch(&args.backup_url, backup, &restore.download_dir())
             .await
@@ -108,7 +111,7 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
 
 /// Why an init container has nothing to restore. A volume that is lost later must not begin the cluster a second time: the token
 /// is gone by then.
-fn not_here(args: &RestoreArgs) -> Option<&'static str> {
+fn skip_reason(args: &RestoreArgs) -> Option<&'static str> {
     let first = args.once_at.as_ref()?;
     let has_token = args.bootstrap_token_file.as_ref().is_some_and(|file| file.exists());
     if args.new.advertise != *first {
@@ -120,8 +123,8 @@ fn not_here(args: &RestoreArgs) -> Option<&'static str> {
     }
 }
 
-fn nothing_to_do(why: &str) -> anyhow::Result<()> {
-    writeln!(std::io::stdout(), "there is nothing to do: {why}")?;
+fn report_skipped(reason: &str) -> anyhow::Result<()> {
+    writeln!(std::io::stdout(), "there is nothing to do: {reason}")?;
     Ok(())
 }
 
@@ -141,24 +144,24 @@ pub fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
             return Ok(());
         }
         if args.once_at.as_ref().is_some_and(|first| *first != args.new.advertise) {
-            return begin_anew(args);
+            return start_empty(args);
         }
         let new = new_cluster(&args.new, RecoveryCause::Volume, None)?;
         let recovered = confman_store::recover(&args.new.data_dir, &options, &args.lost_cluster_id, &new).await;
         if args.once_at.is_some() && matches!(recovered, Err(RebuildError::OtherCluster { .. })) {
-            return nothing_to_do("the volume is not of the lost cluster");
+            return report_skipped("the volume is not of the lost cluster");
         }
         match recovered.with_context(|| format!("cannot recover {}", args.new.data_dir.display()))? {
             Some(rebuilt) => report(&args.new, &rebuilt),
-            None => resumed(),
+            None => report_resumed(),
         }
     })
 }
 
-fn begin_anew(args: &RecoverArgs) -> anyhow::Result<()> {
+fn start_empty(args: &RecoverArgs) -> anyhow::Result<()> {
     let lost = &args.lost_cluster_id;
     if !confman_store::set_aside(&args.new.data_dir, lost)? {
-        return nothing_to_do("the volume is not of the lost cluster");
+        return report_skipped("the volume is not of the lost cluster");
     }
     writeln!(
         std::io::stdout(),
@@ -167,7 +170,7 @@ fn begin_anew(args: &RecoverArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn resumed() -> anyhow::Result<()> {
+fn report_resumed() -> anyhow::Result<()> {
     writeln!(
         std::io::stdout(),
         "what an interrupted run had made is in its place now"

@@ -9,9 +9,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::RunArgs;
 use crate::budget::MemoryBudget;
+pub use crate::compat::cli_run::*;
 use crate::egress::EgressProxy;
 use crate::net::serve::connections::ConnectionLimits;
-use crate::net::tls::TlsFolder;
+use crate::net::tls::TlsDirectory;
 use crate::node::{Addresses, ApiKeySource, Node, NodeOptions};
 use crate::raft::RaftTiming;
 use crate::tasks::watch::WatchLimits;
@@ -19,15 +20,15 @@ use crate::tasks::webhooks::address::local_ipv6_networks;
 use crate::telemetry::spans;
 
 /// Status of a node that stopped because its storage or its Raft failed.
-const FAULT: u8 = 70;
+const FATAL_EXIT_CODE: u8 = 70;
 
 /// Longest wait for blocking work once the node has stopped or failed.
-const LINGER: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The node could not go on; it must be looked at before it is started again.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Fault(String);
+pub struct FatalError(String);
 
 /// Runs a node until SIGTERM or SIGINT.
 pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
@@ -37,7 +38,7 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
         let exporter = spans::start(&args.advertise).context("spans cannot be exported")?;
-        let options = options(*args, EgressProxy::from_env()?);
+        let options = node_options(*args, EgressProxy::from_env()?);
         let node = Node::start(options).await.context("the node cannot start")?;
         let Addresses {
             http,
@@ -50,7 +51,7 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
         tokio::select! {
             _ = terminate.recv() => tracing::info!("told to stop"),
             _ = interrupt.recv() => tracing::info!("interrupted"),
-            reason = node.failed() => return Err(Fault(reason).into()),
+            reason = node.failed() => return Err(FatalError(reason).into()),
         }
         node.stop().await;
         tokio::task::spawn_blocking(|| exporter.stop()).await?;
@@ -71,7 +72,7 @@ fn raise_file_limit() {
     }
 }
 
-fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
+fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
     let mut webhooks = args.webhooks.options(false);
     webhooks.addresses.own.extend(local_ipv6_networks());
     let memory = args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new);
@@ -84,7 +85,7 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
         peer_address: args.peer_address,
         metrics_address: args.metrics_address,
         advertised: Some(args.advertise),
-        tls: Some(TlsFolder {
+        tls: Some(TlsDirectory {
             path: args.tls_dir,
             name: args.tls_name,
         }),
@@ -127,21 +128,21 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
 /// Runs `node` on a runtime of its own.
 pub fn block_on(node: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    let done = runtime.block_on(node);
+    let result = runtime.block_on(node);
     // A thread that hangs in a broken disk must not keep the process.
-    runtime.shutdown_timeout(LINGER);
-    done
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    result
 }
 
 /// Prints the error, if any, and says with the status what kind it was.
-pub fn exit_code(done: anyhow::Result<()>) -> ExitCode {
-    let Err(error) = done else {
+pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
+    let Err(error) = result else {
         return ExitCode::SUCCESS;
     };
     // Before logging began there is no other way to say it; after, it is said twice rather than not at all.
     eprintln!("confman-node: {error:#}");
-    if error.is::<Fault>() {
-        return ExitCode::from(FAULT);
+    if error.is::<FatalError>() {
+        return ExitCode::from(FATAL_EXIT_CODE);
     }
     ExitCode::FAILURE
 }

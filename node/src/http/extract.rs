@@ -1,9 +1,10 @@
 //! What a handler takes from a request: caller, query, cursor, body and concurrency slot.
 
 pub mod body;
-pub mod call;
+pub mod concurrency;
+pub mod context;
 pub mod cursor;
-pub mod named;
+pub mod path_target;
 pub mod proof;
 pub(crate) mod reservation;
-pub mod work;
+pub use crate::compat::http_extract::*;

@@ -17,12 +17,12 @@ use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tokio::time::timeout;
 
-use super::extract::call::{Call, Caller};
+use super::extract::concurrency::RequestSlot;
+use super::extract::context::{Caller, RequestContext};
 use super::extract::proof;
-use super::extract::reservation::Reservation;
-use super::extract::work::Work;
+use super::extract::reservation::BodyReservation;
 use super::middleware::login;
-use super::middleware::observe::Observed;
+use super::middleware::observe::RequestObserver;
 use super::response::reply;
 use super::routes::{
     admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
@@ -44,24 +44,24 @@ const ANY_METHOD: &str = "any";
 pub fn router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
-        let handler = move |State(app): State<SharedApp>, request: Request<Body>| enter(app, route, request);
+        let handler = move |State(app): State<SharedApp>, request: Request<Body>| serve_traced(app, route, request);
         router = router.route(route.pattern, on(method_filter(route.method), handler));
     }
     for pattern in console::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
-            let observed = Observed::begin(Method::Get.name(), pattern, request.headers());
+            let observer = RequestObserver::begin(Method::Get.name(), pattern, request.headers());
             let mut response = console::read(&app, &request);
-            observed.end(&app.metrics, Duration::ZERO, &mut response);
+            observer.end(&app.metrics, Duration::ZERO, &mut response);
             response
         };
         router = router.route(pattern, on(MethodFilter::GET, handler));
     }
     for pattern in unversioned::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
-            let observed = Observed::begin(ANY_METHOD, pattern, request.headers());
+            let observer = RequestObserver::begin(ANY_METHOD, pattern, request.headers());
             let mut response = unversioned::redirect(request.uri())
-                .unwrap_or_else(|problem| refusal(&app, problem, request.uri().path(), &observed));
-            observed.end(&app.metrics, Duration::ZERO, &mut response);
+                .unwrap_or_else(|problem| problem_response(&app, problem, request.uri().path(), &observer));
+            observer.end(&app.metrics, Duration::ZERO, &mut response);
             response
         };
         router = router.route(pattern, any(handler));
@@ -82,33 +82,38 @@ fn method_filter(method: Method) -> MethodFilter {
     }
 }
 
-async fn enter(app: SharedApp, route: &'static Route, request: Request<Body>) -> Response<Body> {
-    let observed = Observed::begin(route.method.name(), route.pattern, request.headers());
-    let trace = observed.trace().clone();
-    trace.scope(Box::pin(answer(app, route, observed, request))).await
+async fn serve_traced(app: SharedApp, route: &'static Route, request: Request<Body>) -> Response<Body> {
+    let observer = RequestObserver::begin(route.method.name(), route.pattern, request.headers());
+    let trace = observer.trace().clone();
+    trace.scope(Box::pin(respond(app, route, observer, request))).await
 }
 
-async fn answer(app: SharedApp, route: &'static Route, observed: Observed, request: Request<Body>) -> Response<Body> {
+async fn respond(
+    app: SharedApp,
+    route: &'static Route,
+    observer: RequestObserver,
+    request: Request<Body>,
+) -> Response<Body> {
     let uri = request.uri().clone();
     // Waiting for a change is not work: it has a bound of its own.
-    let limit = limits::REQUEST_TIME.duration() + poll::longest_wait(route, &uri);
+    let time_limit = limits::REQUEST_TIME.duration() + poll::longest_wait(route, &uri);
     let mut waited = Duration::ZERO;
-    let handled = handle(&app, route, observed.trace().clone(), request, &mut waited);
+    let handled = handle(&app, route, observer.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
-    let answer = match timeout(limit, work).await {
-        Ok(Ok(answer)) => answer,
+    let result = match timeout(time_limit, work).await {
+        Ok(Ok(result)) => result,
         Ok(Err(_)) => {
             tracing::error!(route = route.pattern, "a handler panicked");
             Err(Problem::new(ProblemType::Internal, "the node failed; its log says why"))
         }
-        Err(_) => Err(took_too_long(route).limit(limits::REQUEST_TIME.text())),
+        Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIME.text())),
     };
-    let mut response = answer.unwrap_or_else(|problem| refusal(&app, problem, uri.path(), &observed));
-    observed.end(&app.metrics, waited, &mut response);
+    let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
+    observer.end(&app.metrics, waited, &mut response);
     response
 }
 
-fn took_too_long(route: &Route) -> Problem {
+fn timeout_problem(route: &Route) -> Problem {
     match route.method {
         Method::Get => Problem::new(ProblemType::RequestTimeout, "the request took too long"),
         // Its body has a shorter time, so it was there: what it asks for may have been done, or goes on.
@@ -120,11 +125,11 @@ fn took_too_long(route: &Route) -> Problem {
 }
 
 async fn unknown_route(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
-    refuse(&app, ProblemType::NotFound, "there is no such route", &request)
+    reject_unrouted(&app, ProblemType::NotFound, "there is no such route", &request)
 }
 
 async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
-    refuse(
+    reject_unrouted(
         &app,
         ProblemType::MethodNotAllowed,
         "the route does not take this method",
@@ -133,17 +138,17 @@ async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> R
 }
 
 /// The answer to a request without a row.
-fn refuse(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
-    let observed = Observed::begin(ANY_METHOD, NO_ROUTE, request.headers());
-    let mut response = refusal(app, Problem::new(kind, detail), request.uri().path(), &observed);
-    observed.end(&app.metrics, Duration::ZERO, &mut response);
+fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
+    let observer = RequestObserver::begin(ANY_METHOD, NO_ROUTE, request.headers());
+    let mut response = problem_response(app, Problem::new(kind, detail), request.uri().path(), &observer);
+    observer.end(&app.metrics, Duration::ZERO, &mut response);
     response
 }
 
-fn refusal(app: &App, mut problem: Problem, path: &str, observed: &Observed) -> Response<Body> {
+fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &RequestObserver) -> Response<Body> {
     problem.instance = Some(path.to_owned());
-    problem.trace_id = Some(observed.trace().id().to_owned());
-    observed.refused(&app.metrics, &problem);
+    problem.trace_id = Some(observer.trace().id().to_owned());
+    observer.record_problem(&app.metrics, &problem);
     reply::problem(&problem)
 }
 
@@ -155,13 +160,13 @@ async fn handle(
     request: Request<Body>,
     waited: &mut Duration,
 ) -> Result<Response<Body>, Problem> {
-    check_header(request.headers())?;
+    check_header_limits(request.headers())?;
     let (head, body) = request.into_parts();
     if route.access != Access::Open
         && let Some(connection) = head.extensions.get::<Connection>()
-        && connection.is_late()
+        && connection.is_over_limit()
     {
-        return Err(crowded(connection));
+        return Err(connection_limit_problem(connection));
     }
     // Reads have no body. One that is sent all the same must not be kept while the read waits.
     let body = if route.method == Method::Get {
@@ -171,34 +176,34 @@ async fn handle(
         body
     };
     // To find out who calls is work already.
-    let work = begin_work(app, route, &head)?;
+    let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
-    let mut call = Call::new(route, caller, (trace, work), head)?;
-    if let Some(unchanged) = poll::wait(app, &call, waited).await? {
+    let mut ctx = RequestContext::new(route, caller, (trace, slot), head)?;
+    if let Some(unchanged) = poll::wait(app, &ctx, waited).await? {
         return Ok(unchanged);
     }
     if !waited.is_zero() {
         // The credential may have ended meanwhile.
-        call.caller = authenticate(app, route, call.head()).await?;
+        ctx.caller = authenticate(app, route, ctx.head()).await?;
     }
     if route.access == Access::Known && route.method != Method::Get {
-        let principal = call.actor()?.person.principal.clone();
-        call.reservation = Some(Reservation::new(app.bodies.clone(), principal));
+        let principal = ctx.actor()?.person.principal.clone();
+        ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
     // Values and views are read most often: such a request is not to carry, and copy, what the largest handler needs.
-    if call.route.id == RouteId::ReadConfig {
-        return config::read(app, &call).await;
+    if ctx.route.id == RouteId::ReadConfig {
+        return config::read(app, &ctx).await;
     }
-    if call.route.id == RouteId::Effective {
-        return Box::pin(effective::read(app, &call)).await;
+    if ctx.route.id == RouteId::Effective {
+        return Box::pin(effective::read(app, &ctx)).await;
     }
-    Box::pin(dispatch(app, &call, body)).await
+    Box::pin(dispatch(app, &ctx, body)).await
 }
 
 /// A place among those who are worked for. Probes and metrics must work when everything else is busy.
-fn begin_work(app: &App, route: &Route, head: &Parts) -> Result<Option<Work>, Problem> {
-    let places = match route.access {
+fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<RequestSlot>, Problem> {
+    let limiter = match route.access {
         Access::Open => return Ok(None),
         Access::Known => &app.public_places,
         Access::Courier => &app.internal_places,
@@ -206,81 +211,81 @@ fn begin_work(app: &App, route: &Route, head: &Parts) -> Result<Option<Work>, Pr
     let (address, connection) = (RemoteAddress::of(head), head.extensions.get::<Connection>());
     let is_proxy = connection.is_some_and(|connection| connection.is_proxy(address));
     let quota = if is_proxy { Quota::Unlimited } else { Quota::Fair };
-    Work::begin_within(quota, places, address).map(Some)
+    RequestSlot::begin_within(quota, limiter, address).map(Some)
 }
 
 /// One handler a route.
-async fn dispatch(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    match call.route.id {
-        RouteId::ListRoot | RouteId::ReadConfig => config::read(app, call).await,
-        RouteId::WriteConfig => config::write(app, call, body).await,
-        RouteId::DeleteConfig => config::delete::delete(app, call, body).await,
-        RouteId::DescribeConfig => config::meta::describe(app, call, body).await,
-        RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, call).await,
-        RouteId::Spring | RouteId::SpringLabelled => spring::read(app, call).await,
-        RouteId::History => history::read(app, call).await,
-        RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, call).await,
-        RouteId::WriteDraft => drafts::write(app, call, body).await,
-        RouteId::DeleteDraft => drafts::delete(app, call, body).await,
-        RouteId::ListPublishRequests => publish_requests::list::read(app, call).await,
-        RouteId::OpenPublishRequest => publish_requests::open::open(app, call, body).await,
-        RouteId::DecidePublishRequest => publish_requests::decide::decide(app, call, body).await,
-        RouteId::Parse => parse::parse(app, call, body).await,
-        RouteId::RollBack => rollback::roll_back(app, call, body).await,
-        RouteId::AdminRollBack => rollback::roll_back_named(app, call, body).await,
-        RouteId::ListNamespaces => namespaces::list(app, call).await,
-        RouteId::CreateNamespace => namespaces::create(app, call, body).await,
-        RouteId::ReadNamespace => namespaces::read(app, call).await,
-        RouteId::WriteNamespace => namespaces::write(app, call, body).await,
-        RouteId::DeleteNamespace => namespaces::delete(app, call, body).await,
-        RouteId::ReadSchema => schemas::read(app, call).await,
-        RouteId::WriteSchema => schemas::write(app, call, body).await,
-        RouteId::ReadPublishRequest => publish_requests::read(app, call).await,
+async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    match ctx.route.id {
+        RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).await,
+        RouteId::WriteConfig => config::write(app, ctx, body).await,
+        RouteId::DeleteConfig => config::delete::delete(app, ctx, body).await,
+        RouteId::DescribeConfig => config::meta::describe(app, ctx, body).await,
+        RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).await,
+        RouteId::Spring | RouteId::SpringLabelled => spring::read(app, ctx).await,
+        RouteId::History => history::read(app, ctx).await,
+        RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).await,
+        RouteId::WriteDraft => drafts::write(app, ctx, body).await,
+        RouteId::DeleteDraft => drafts::delete(app, ctx, body).await,
+        RouteId::ListPublishRequests => publish_requests::list::read(app, ctx).await,
+        RouteId::OpenPublishRequest => publish_requests::open::open(app, ctx, body).await,
+        RouteId::DecidePublishRequest => publish_requests::decide::decide(app, ctx, body).await,
+        RouteId::Parse => parse::parse(app, ctx, body).await,
+        RouteId::RollBack => rollback::roll_back(app, ctx, body).await,
+        RouteId::AdminRollBack => rollback::roll_back_named(app, ctx, body).await,
+        RouteId::ListNamespaces => namespaces::list(app, ctx).await,
+        RouteId::CreateNamespace => namespaces::create(app, ctx, body).await,
+        RouteId::ReadNamespace => namespaces::read(app, ctx).await,
+        RouteId::WriteNamespace => namespaces::write(app, ctx, body).await,
+        RouteId::DeleteNamespace => namespaces::delete(app, ctx, body).await,
+        RouteId::ReadSchema => schemas::read(app, ctx).await,
+        RouteId::WriteSchema => schemas::write(app, ctx, body).await,
+        RouteId::ReadPublishRequest => publish_requests::read(app, ctx).await,
         RouteId::AuditRoot | RouteId::Audit | RouteId::AdminAuditRoot | RouteId::AdminAudit => {
-            audit::read(app, call).await
+            audit::read(app, ctx).await
         }
-        RouteId::WatchRoot | RouteId::Watch => watch::open(app, call).await,
-        RouteId::VerifyAudit => audit::verify::verify(app, call).await,
-        RouteId::IssueKey => keys::issue(app, call, body).await,
-        RouteId::ListKeys => keys::list(app, call).await,
-        RouteId::RevokeKey => keys::revoke(app, call, body).await,
-        RouteId::ClusterStatus => admin::status(app, call).await,
-        RouteId::ReadIdentity => identity::read(app, call).await,
-        RouteId::WriteIdentity => identity::write(app, call, body).await,
-        RouteId::ReadStampKeys => stamp_keys::read(app, call).await,
-        RouteId::AddStampKey => stamp_keys::add(app, call, body).await,
-        RouteId::ChangeMembership => admin::change_membership(app, call, body).await,
-        RouteId::TransferLeader => admin::transfer_leader(app, call, body).await,
-        RouteId::TakeSnapshot => admin::take_snapshot(app, call, body).await,
-        RouteId::TakeBackup => backups::take(app, call, body).await,
-        RouteId::ListBackups => backups::list(app, call).await,
-        RouteId::Whoami => whoami::read(app, call),
-        RouteId::OpenApi => Ok(health::description()),
+        RouteId::WatchRoot | RouteId::Watch => watch::open(app, ctx).await,
+        RouteId::VerifyAudit => audit::verify::verify(app, ctx).await,
+        RouteId::IssueKey => keys::issue(app, ctx, body).await,
+        RouteId::ListKeys => keys::list(app, ctx).await,
+        RouteId::RevokeKey => keys::revoke(app, ctx, body).await,
+        RouteId::ClusterStatus => admin::status(app, ctx).await,
+        RouteId::ReadIdentity => identity::read(app, ctx).await,
+        RouteId::WriteIdentity => identity::write(app, ctx, body).await,
+        RouteId::ReadStampKeys => stamp_keys::read(app, ctx).await,
+        RouteId::AddStampKey => stamp_keys::add(app, ctx, body).await,
+        RouteId::ChangeMembership => admin::change_membership(app, ctx, body).await,
+        RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).await,
+        RouteId::TakeSnapshot => admin::take_snapshot(app, ctx, body).await,
+        RouteId::TakeBackup => backups::take(app, ctx, body).await,
+        RouteId::ListBackups => backups::list(app, ctx).await,
+        RouteId::Whoami => whoami::read(app, ctx),
+        RouteId::OpenApi => Ok(health::openapi()),
         RouteId::Health => health::alive(),
-        RouteId::Ready => health::ready(app, call).await,
+        RouteId::Ready => health::ready(app, ctx).await,
         RouteId::Metrics => health::metrics(app),
         RouteId::InternalStatus => internal::status(app).await,
-        RouteId::Initialise => Box::pin(internal::initialise(app, call, body)).await,
-        RouteId::ChangeMembers => internal::change_membership(app, call, body).await,
+        RouteId::Initialise => Box::pin(internal::initialise(app, ctx, body)).await,
+        RouteId::ChangeMembers => internal::change_membership(app, ctx, body).await,
         RouteId::BeginBackup => internal::begin_backup(app).await,
-        RouteId::MoveLeader => internal::transfer_leader(app, call, body).await,
-        RouteId::RegisterStampKey => internal::register_stamp_key(app, call, body).await,
-        RouteId::RetireStampKey => internal::retire_stamp_key(app, call, body).await,
+        RouteId::MoveLeader => internal::transfer_leader(app, ctx, body).await,
+        RouteId::RegisterStampKey => internal::register_stamp_key(app, ctx, body).await,
+        RouteId::RetireStampKey => internal::retire_stamp_key(app, ctx, body).await,
         RouteId::StampKeys => internal::stamp_keys(app).await,
-        RouteId::GovernCluster => internal::govern_cluster(app, call, body).await,
-        RouteId::ClusterStanding => internal::cluster_standing(app).await,
-        RouteId::DeclareNamespace => internal::declare_namespace(app, call, body).await,
-        RouteId::Namespaces => internal::namespaces(app, call).await,
-        RouteId::NamespaceStanding => projection::standing(app, call).await,
-        RouteId::CompareValues => super::routes::compare::compare(app, call, body).await,
-        RouteId::Projection => projection::read(app, call).await,
-        RouteId::Publications => publications::list(app, call).await,
-        RouteId::Follow => watch::follow(app, call).await,
-        RouteId::ReleaseNamespace => internal::release_namespace(app, call, body).await,
-        RouteId::SubmitRequest => internal::submit(app, call, body).await,
-        RouteId::PublishRequests => internal::publish_requests(app, call).await,
-        RouteId::PublishRequest => internal::publish_request(app, call).await,
-        RouteId::ActOnRequest => internal::act(app, call, body).await,
+        RouteId::GovernCluster => internal::govern_cluster(app, ctx, body).await,
+        RouteId::ClusterStanding => internal::cluster_status(app).await,
+        RouteId::DeclareNamespace => internal::declare_namespace(app, ctx, body).await,
+        RouteId::Namespaces => internal::namespaces(app, ctx).await,
+        RouteId::NamespaceStanding => projection::namespace_status(app, ctx).await,
+        RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).await,
+        RouteId::Projection => projection::read(app, ctx).await,
+        RouteId::Publications => publications::list(app, ctx).await,
+        RouteId::Follow => watch::follow(app, ctx).await,
+        RouteId::ReleaseNamespace => internal::release_namespace(app, ctx, body).await,
+        RouteId::SubmitRequest => internal::submit(app, ctx, body).await,
+        RouteId::PublishRequests => internal::publish_requests(app, ctx).await,
+        RouteId::PublishRequest => internal::publish_request(app, ctx).await,
+        RouteId::ActOnRequest => internal::act_on_request(app, ctx, body).await,
     }
 }
 
@@ -293,7 +298,7 @@ async fn authenticate(app: &App, route: &Route, head: &Parts) -> Result<Caller, 
     }
 }
 
-fn check_header(headers: &HeaderMap) -> Result<(), Problem> {
+fn check_header_limits(headers: &HeaderMap) -> Result<(), Problem> {
     let problem = |detail: String| Problem::new(ProblemType::HeaderTooLarge, detail).field("header");
     if headers.len() > limits::HEADER_LINES.value {
         let detail = format!("the header has {} lines", headers.len());
@@ -310,7 +315,7 @@ fn check_header(headers: &HeaderMap) -> Result<(), Problem> {
     Ok(())
 }
 
-fn crowded(connection: &Connection) -> Problem {
+fn connection_limit_problem(connection: &Connection) -> Problem {
     let detail = "the node is at its connection limit for your address; nothing was done";
     Problem::new(ProblemType::Overloaded, detail).limit(connection.limit().text())
 }

@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+pub use crate::compat::net_linger::*;
 use axum::body::Body;
 use bytes::Bytes;
 use http::header::EXPECT;
@@ -17,48 +18,53 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 /// Most that is thrown away for one request; who sends more hears of it only by the connection.
-const BYTES: usize = 16 << 20;
+const MAX_DRAIN_BYTES: usize = 16 << 20;
 /// Longest that the answer waits for the next piece of it.
-const STANDSTILL: Duration = Duration::from_secs(3);
+const STALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longest that the answer waits for all of it.
-const TIME: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What a handler left of a body.
-pub struct Rest(Option<oneshot::Receiver<Body>>);
+pub struct UnreadBody(Option<oneshot::Receiver<Body>>);
 
-impl Rest {
+impl UnreadBody {
     /// Reads and forgets it, up to a bound in bytes and in time. To be called once the handler has let go of its
     /// request.
     pub async fn discard(self) {
         let Some(body) = self.0.and_then(|mut left| left.try_recv().ok()) else {
             return;
         };
-        let mut body = Limited::new(body, BYTES);
-        let discarded = async { while let Ok(Some(Ok(_))) = timeout(STANDSTILL, body.frame()).await {} };
-        if timeout(TIME, discarded).await.is_err() {
+        let mut body = Limited::new(body, MAX_DRAIN_BYTES);
+        let discarded = async { while let Ok(Some(Ok(_))) = timeout(STALL_TIMEOUT, body.frame()).await {} };
+        if timeout(DRAIN_TIMEOUT, discarded).await.is_err() {
             tracing::debug!("a client sends the body of a request that was answered too slowly to wait for it");
         }
     }
 }
 
 /// Lends the body of `request` to the handler. A client that asks first (`Expect: 100-continue`) has sent nothing.
-pub fn lend(request: Request<Body>) -> (Request<Body>, Rest) {
+pub fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) {
     if request.version() > Version::HTTP_11 || request.headers().contains_key(EXPECT) || request.body().is_end_stream()
     {
-        return (request, Rest(None));
+        return (request, UnreadBody(None));
     }
-    let (back, rest) = oneshot::channel();
-    let lent = request.map(|body| Body::new(Lent { body, back: Some(back) }));
-    (lent, Rest(Some(rest)))
+    let (sender, receiver) = oneshot::channel();
+    let wrapped = request.map(|body| {
+        Body::new(ReturnOnDrop {
+            body,
+            sender: Some(sender),
+        })
+    });
+    (wrapped, UnreadBody(Some(receiver)))
 }
 
 /// A body that comes back when its reader drops it.
-struct Lent {
+struct ReturnOnDrop {
     body: Body,
-    back: Option<oneshot::Sender<Body>>,
+    sender: Option<oneshot::Sender<Body>>,
 }
 
-impl hyper::body::Body for Lent {
+impl hyper::body::Body for ReturnOnDrop {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -68,7 +74,7 @@ impl hyper::body::Body for Lent {
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
         if !matches!(frame, Some(Ok(_))) {
-            self.back = None;
+            self.sender = None;
         }
         Poll::Ready(frame)
     }
@@ -82,11 +88,11 @@ impl hyper::body::Body for Lent {
     }
 }
 
-impl Drop for Lent {
+impl Drop for ReturnOnDrop {
     fn drop(&mut self) {
-        if let Some(back) = self.back.take() {
+        if let Some(sender) = self.sender.take() {
             // Nobody waits for it if the connection is gone.
-            let _ = back.send(std::mem::take(&mut self.body));
+            let _ = sender.send(std::mem::take(&mut self.body));
         }
     }
 }
@@ -100,24 +106,24 @@ mod tests {
 
     use super::*;
 
-    fn rest(frames: impl futures::Stream<Item = Result<Bytes, axum::Error>> + Send + 'static) -> Rest {
-        let (back, rest) = oneshot::channel();
-        back.send(Body::from_stream(frames)).expect("somebody waits for it");
-        Rest(Some(rest))
+    fn unread_body(frames: impl futures::Stream<Item = Result<Bytes, axum::Error>> + Send + 'static) -> UnreadBody {
+        let (sender, receiver) = oneshot::channel();
+        sender.send(Body::from_stream(frames)).expect("somebody waits for it");
+        UnreadBody(Some(receiver))
     }
 
     #[tokio::test]
-    async fn a_client_that_goes_on_is_waited_for_and_one_that_stops_is_not() {
+    async fn drain_waits_for_slow_but_not_stalled_client() {
         let sent = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&sent);
         let slow = stream::iter(0..5).then(move |_| {
             counted.fetch_add(1, Ordering::SeqCst);
             // A slow client, well within the bound of one piece.
-            tokio::time::sleep(STANDSTILL / 4).map(|()| Ok(Bytes::from_static(b"x")))
+            tokio::time::sleep(STALL_TIMEOUT / 4).map(|()| Ok(Bytes::from_static(b"x")))
         });
         let stopped = stream::iter([Ok(Bytes::from_static(b"x"))]).chain(stream::pending());
-        let both = futures::future::join(rest(slow).discard(), rest(stopped).discard());
-        let ended = timeout(TIME, both).await;
+        let both = futures::future::join(unread_body(slow).discard(), unread_body(stopped).discard());
+        let ended = timeout(DRAIN_TIMEOUT, both).await;
         assert!(ended.is_ok(), "nobody waits for a client that has stopped");
         assert_eq!(sent.load(Ordering::SeqCst), 5, "the slow one was heard to its end");
     }

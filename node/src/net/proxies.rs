@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn the_client_is_the_rightmost_untrusted_hop() {
+    fn client_is_rightmost_untrusted_hop() {
         let networks = ["10.0.0.0/24", "fd00::/64"].map(|text| text.parse().expect("a network"));
         let proxies = TrustedProxies::from(networks.to_vec());
         for (peer, lines, client) in [
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn connections_from_the_same_pod_come_from_a_sidecar() {
+    fn same_pod_connection_is_sidecar() {
         let pod = Some(address("10.0.0.5"));
         for peer in ["127.0.0.6", "::6", "::1", "10.0.0.5"] {
             assert!(is_sidecar(address(peer), pod), "{peer}");

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use http::request::Parts;
 
-use crate::auth::certificates::Chain;
+use crate::auth::certificates::CertificateChain;
 
 /// The client address of a request: the peer of its connection, or the address that trusted proxies forwarded.
 #[derive(Clone, Copy, Debug)]
@@ -20,4 +20,4 @@ impl RemoteAddress {
 
 /// What the client of a connection proved to hold the key of, put into each of its requests.
 #[derive(Clone, Debug)]
-pub struct PeerCertificates(pub Chain);
+pub struct PeerCertificates(pub CertificateChain);

@@ -1,8 +1,8 @@
 //! One accept loop for every port: bounded connections, TLS where asked for, HTTP/1 and HTTP/2, graceful stop.
 
-mod answer;
 pub mod connections;
-mod patience;
+mod response_body;
+mod write_timeout;
 
 use std::io;
 use std::net::SocketAddr;
@@ -26,36 +26,37 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::Service as _;
 
-use self::answer::{Answer, Streams};
-use self::connections::{Connection, ConnectionLimits, Latecomers, Peer, Pool};
-use self::patience::Patient;
+use self::connections::{Connection, ConnectionLimits, ConnectionPool, OverflowConnections, Peer};
+use self::response_body::{ResponseBody, StreamExecutor};
+use self::write_timeout::WriteTimeout;
 use super::linger;
 use super::proxies::{TrustedProxies, is_sidecar};
 use super::remote::{PeerCertificates, RemoteAddress};
-use super::tls::{Live, refusal};
-use crate::auth::certificates::Chain;
+use super::tls::{Reloadable, handshake_failure_reason};
+use crate::auth::certificates::CertificateChain;
+pub use crate::compat::net_serve::*;
 use crate::telemetry::metrics::Metrics;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a failed accept (out of file descriptors, say) the loop must not spin.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Read buffer of an HTTP/1 connection. Headers over [`limits::HEADER`] that fit it are refused with a problem.
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may take nothing of an answer.
-const STANDSTILL: Duration = limits::STANDSTILL.duration();
+const STALL_TIMEOUT: Duration = limits::STANDSTILL.duration();
 /// How long a connection may stay without a request.
-const IDLE: Duration = limits::HEADER_TIME.duration();
+const IDLE_TIMEOUT: Duration = limits::HEADER_TIME.duration();
 /// How long a connection without a place may stay: the next one may find a place.
-const LATE: Duration = Duration::from_secs(5);
+const OVERFLOW_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
 #[derive(Clone, Copy, Debug)]
-pub struct Windows {
+pub struct FlowControlWindows {
     stream: usize,
     connection: usize,
 }
 
-impl Windows {
+impl FlowControlWindows {
     /// For handlers that read at once: the largest body, and a second one.
     pub const WIDE: Self = Self {
         stream: 2 << 20,
@@ -77,7 +78,7 @@ pub struct Listener {
     /// The socket.
     pub socket: TcpListener,
     /// TLS, where the port has it.
-    pub tls: Option<Live<ServerConfig>>,
+    pub tls: Option<Reloadable<ServerConfig>>,
     /// Handlers.
     pub router: Router,
     /// Counts whom the handshake refuses.
@@ -87,19 +88,19 @@ pub struct Listener {
     /// Whose `X-Forwarded-For` it believes.
     pub proxies: TrustedProxies,
     /// How much unread data it buffers.
-    pub windows: Windows,
+    pub windows: FlowControlWindows,
 }
 
 /// The other side of a connection, as each of its requests knows it.
 #[derive(Clone)]
-struct Client {
+struct ClientInfo {
     remote: RemoteAddress,
     proxies: TrustedProxies,
     connection: Connection,
     /// What it proved to hold the key of.
     certificates: Option<PeerCertificates>,
     /// How long it may stay without a request, unless it showed who it is.
-    idle: Duration,
+    idle_timeout: Duration,
 }
 
 /// Binds a port; an unspecified address stands for both IP families.
@@ -121,9 +122,9 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
         proxies,
         windows,
     } = listener;
-    let pool = Pool::new(limits);
-    let mut latecomers = Latecomers::default();
-    let builder = Arc::new(builder(STANDSTILL, windows));
+    let pool = ConnectionPool::new(limits);
+    let mut overflow = OverflowConnections::default();
+    let builder = Arc::new(connection_builder(STALL_TIMEOUT, windows));
     loop {
         let accepted = tokio::select! {
             accepted = socket.accept() => accepted,
@@ -133,7 +134,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
             Ok(accepted) => accepted,
             Err(error) => {
                 tracing::warn!(port = name, %error, "a connection cannot be accepted");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                 continue;
             }
         };
@@ -142,36 +143,36 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
         let local = stream.local_addr().ok().map(|local| local.ip().to_canonical());
         let is_proxy = proxies.contains(address) || is_sidecar(address, local);
         let connection = Connection::new(&pool, Peer { address, is_proxy });
-        let is_late = connection.is_late();
-        let acceptor = tls.as_ref().map(|tls| Secured {
+        let is_over_limit = connection.is_over_limit();
+        let acceptor = tls.as_ref().map(|tls| TlsHandshake {
             port: name,
             acceptor: tls.load_full().into(),
             metrics: metrics.clone(),
         });
         let (router, builder, stop) = (router.clone(), Arc::clone(&builder), stop.clone());
-        let client = Client {
+        let client = ClientInfo {
             remote: RemoteAddress(address),
             proxies: proxies.clone(),
             connection,
             certificates: None,
-            idle: if is_late { LATE } else { IDLE },
+            idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
         let task = tasks.spawn(async move {
-            self::connection(stream, acceptor, &builder, (router, client), stop).await;
+            self::handle_connection(stream, acceptor, &builder, (router, client), stop).await;
         });
-        if is_late && latecomers.push(task.abort_handle()) {
+        if is_over_limit && overflow.push(task.abort_handle()) {
             tracing::warn!(port = name, remote = %address, "connection limit reached: this connection serves only probes");
         }
     }
 }
 
-fn builder(standstill: Duration, windows: Windows) -> Builder<Streams> {
+fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> Builder<StreamExecutor> {
     let setting = |value: usize| u32::try_from(value).unwrap_or(u32::MAX);
-    let mut builder = Builder::new(Streams(standstill));
+    let mut builder = Builder::new(StreamExecutor(stall_timeout));
     builder
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(IDLE)
+        .header_read_timeout(IDLE_TIMEOUT)
         .max_buf_size(BUFFER_BYTES)
         .http2()
         .timer(TokioTimer::new())
@@ -185,76 +186,76 @@ fn builder(standstill: Duration, windows: Windows) -> Builder<Streams> {
 }
 
 /// What the client showed in the handshake, leaf first.
-fn shown(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
+fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
     let certificates = connection.peer_certificates()?;
-    let chain: Chain = certificates
+    let chain: CertificateChain = certificates
         .iter()
         .map(|certificate| certificate.clone().into_owned())
         .collect();
     Some(PeerCertificates(chain))
 }
 
-async fn connection(
+async fn handle_connection(
     stream: TcpStream,
-    acceptor: Option<Secured>,
-    builder: &Builder<Streams>,
-    served: (Router, Client),
+    acceptor: Option<TlsHandshake>,
+    builder: &Builder<StreamExecutor>,
+    served: (Router, ClientInfo),
     stop: CancellationToken,
 ) {
     if stream.set_nodelay(true).is_err() {
         return;
     }
     match acceptor {
-        None => exchange(stream, builder, served, stop).await,
+        None => serve_http(stream, builder, served, stop).await,
         // On the heap: a connection without TLS has no room for one with it.
-        Some(acceptor) => Box::pin(secured(stream, acceptor, builder, served, stop)).await,
+        Some(acceptor) => Box::pin(serve_tls(stream, acceptor, builder, served, stop)).await,
     }
 }
 
 /// A handshake that is to come.
-struct Secured {
+struct TlsHandshake {
     port: &'static str,
     acceptor: TlsAcceptor,
     metrics: Metrics,
 }
 
-async fn secured(
+async fn serve_tls(
     stream: TcpStream,
-    secured: Secured,
-    builder: &Builder<Streams>,
-    (router, mut client): (Router, Client),
+    handshake: TlsHandshake,
+    builder: &Builder<StreamExecutor>,
+    (router, mut client): (Router, ClientInfo),
     stop: CancellationToken,
 ) {
-    let Secured {
+    let TlsHandshake {
         port,
         acceptor,
         metrics,
-    } = secured;
+    } = handshake;
     match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
         Ok(Ok(stream)) => {
-            client.certificates = shown(stream.get_ref().1);
-            exchange(stream, builder, (router, client), stop).await;
+            client.certificates = peer_certificates(stream.get_ref().1);
+            serve_http(stream, builder, (router, client), stop).await;
         }
         Ok(Err(error)) => {
-            metrics.tls_refused(port, refusal(&error));
+            metrics.record_tls_rejection(port, handshake_failure_reason(&error));
             tracing::warn!(port, remote = %client.remote.0, %error, "handshake refused");
         }
         Err(_) => tracing::debug!(remote = %client.remote.0, "TLS handshake timed out"),
     }
 }
 
-async fn exchange<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
-    builder: &Builder<Streams>,
-    (router, client): (Router, Client),
+    builder: &Builder<StreamExecutor>,
+    (router, client): (Router, ClientInfo),
     stop: CancellationToken,
 ) {
-    let (connection, idle) = (client.connection.clone(), client.idle);
-    let is_known = client.certificates.is_some();
+    let (connection, idle_timeout) = (client.connection.clone(), client.idle_timeout);
+    let has_certificate = client.certificates.is_some();
     let service = service_fn(move |request: Request<Incoming>| {
         let (mut router, version) = (router.clone(), request.version());
-        let (mut request, rest) = linger::lend(request.map(Body::new));
-        let under_way = client.connection.begin();
+        let (mut request, unread) = linger::track_unread_body(request.map(Body::new));
+        let in_flight = client.connection.begin_request();
         let address = client.proxies.client_address(client.remote.0, request.headers());
         request.extensions_mut().insert(RemoteAddress(address));
         request.extensions_mut().insert(client.connection.clone());
@@ -263,43 +264,44 @@ async fn exchange<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         }
         async move {
             let response = router.call(request).await;
-            rest.discard().await;
+            unread.discard().await;
             response.map(|mut response| {
-                if version < Version::HTTP_2 && under_way.is_last() {
+                if version < Version::HTTP_2 && in_flight.is_last() {
                     response
                         .headers_mut()
                         .insert(CONNECTION, HeaderValue::from_static("close"));
                 }
-                response.map(|body| Answer::new(body, version, under_way))
+                response.map(|body| ResponseBody::new(body, version, in_flight))
             })
         }
     });
     // On the heap, so that the task does not keep room for moving it.
-    let mut served = Box::pin(builder.serve_connection(TokioIo::new(Patient::new(stream, STANDSTILL)), service));
-    let unwanted = async {
+    let mut served =
+        Box::pin(builder.serve_connection(TokioIo::new(WriteTimeout::new(stream, STALL_TIMEOUT)), service));
+    let should_close = async {
         tokio::select! {
             () = connection.evicted().cancelled() => {}
-            () = connection.outstays(idle), if !is_known => {}
+            () = connection.wait_until_idle(idle_timeout), if !has_certificate => {}
         }
     };
-    let ended = tokio::select! {
-        ended = served.as_mut() => ended,
+    let result = tokio::select! {
+        result = served.as_mut() => result,
         () = stop.cancelled() => {
             served.as_mut().graceful_shutdown();
             served.await
         }
-        () = unwanted => {
+        () = should_close => {
             served.as_mut().graceful_shutdown();
             // What it has not taken by then it does not want.
-            tokio::time::timeout(idle, served).await.unwrap_or(Ok(()))
+            tokio::time::timeout(idle_timeout, served).await.unwrap_or(Ok(()))
         }
     };
-    if let Err(error) = ended {
+    if let Err(error) = result {
         tracing::debug!(%error, "a connection broke");
     }
 }
 
 #[cfg(test)]
-mod patience_tests;
-#[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod timeout_tests;

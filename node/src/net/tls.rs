@@ -2,7 +2,7 @@
 //! holder is. A certificate of the right CA for another purpose, or for another cluster, is refused in the handshake.
 
 mod files;
-mod live;
+mod reload;
 
 use std::io;
 use std::path::PathBuf;
@@ -21,10 +21,11 @@ use rustls::{
 };
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
-use self::files::Material;
-pub use self::files::TlsFolder;
-pub use self::live::{Live, NodeCertificate, PublicCertificate};
-use crate::auth::certificates::{OptionalCertificate, PeopleCa};
+pub use self::files::TlsDirectory;
+use self::files::TlsMaterial;
+pub use self::reload::{NodeCertificate, PublicCertificate, Reloadable};
+use crate::auth::certificates::{ClientCa, OptionalClientCertVerifier};
+pub use crate::compat::net_tls::*;
 
 /// Why TLS could not be set up.
 #[derive(Debug, thiserror::Error)]
@@ -59,14 +60,14 @@ pub enum TlsError {
 
 /// What the holder of a certificate is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Holder {
+pub enum CertificateRole {
     /// A node of the cluster.
     Node,
     /// The operator.
     Courier,
 }
 
-impl Holder {
+impl CertificateRole {
     /// The URI that a certificate of this holder carries in its subject alternative names.
     pub fn uri(self, cluster_id: &ClusterId) -> String {
         let name = match self {
@@ -87,13 +88,13 @@ struct NodeTls {
 }
 
 impl NodeTls {
-    fn new(material: &Material, cluster_id: &ClusterId) -> Result<Self, TlsError> {
+    fn new(material: &TlsMaterial, cluster_id: &ClusterId) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
         for certificate in &material.authorities {
             roots.add(certificate.clone())?;
         }
-        let expected = Holder::Node.uri(cluster_id);
-        if !material.chain.first().is_some_and(|leaf| names_uri(leaf, &expected)) {
+        let expected = CertificateRole::Node.uri(cluster_id);
+        if !material.chain.first().is_some_and(|leaf| has_uri_san(leaf, &expected)) {
             return Err(TlsError::WrongName { expected });
         }
         Ok(Self {
@@ -109,9 +110,9 @@ impl NodeTls {
     fn peer_client(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let web_pki =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
-        let verifier = NodeServer {
+        let verifier = NodeServerVerifier {
             web_pki,
-            uri: Holder::Node.uri(&self.cluster_id),
+            uri: CertificateRole::Node.uri(&self.cluster_id),
         };
         let mut config = ClientConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -124,18 +125,18 @@ impl NodeTls {
 
     /// Server side of the peer port: only nodes of this cluster.
     fn peer_server(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        self.server(Holder::Node, &[b"h2"])
+        self.server(CertificateRole::Node, &[b"h2"])
     }
 
     /// Server side of the internal port: only the courier of this cluster.
     fn internal_server(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        self.server(Holder::Courier, &[b"h2", b"http/1.1"])
+        self.server(CertificateRole::Courier, &[b"h2", b"http/1.1"])
     }
 
-    fn server(&self, client: Holder, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, TlsError> {
+    fn server(&self, client: CertificateRole, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, TlsError> {
         let web_pki =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
-        let verifier = HolderClient {
+        let verifier = RoleClientVerifier {
             web_pki,
             uri: client.uri(&self.cluster_id),
         };
@@ -152,11 +153,11 @@ impl NodeTls {
 }
 
 /// Server side of the public port; a client certificate from whoever has one.
-fn public_server(material: &Material, people: Arc<PeopleCa>) -> Result<Arc<ServerConfig>, TlsError> {
+fn public_server(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
-        .with_client_cert_verifier(Arc::new(OptionalCertificate::new(people)))
+        .with_client_cert_verifier(Arc::new(OptionalClientCertVerifier::new(client_ca)))
         .with_single_cert(material.chain.clone(), material.key.clone_key())?;
     // A session that is resumed asks for no certificate: who first came before the CA of people was known never could log in.
     config.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
@@ -167,7 +168,7 @@ fn public_server(material: &Material, people: Arc<PeopleCa>) -> Result<Arc<Serve
 
 /// Why a handshake was refused, in the words of a metric.
 #[expect(clippy::wildcard_enum_match_arm, reason = "rustls adds reasons from time to time")]
-pub fn refusal(error: &io::Error) -> &'static str {
+pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match inner {
         Some(rustls::Error::NoCertificatesPresented) => "no-certificate",
@@ -192,7 +193,7 @@ pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
 }
 
 /// True if the certificate has `uri` among its subject alternative names.
-fn names_uri(certificate: &CertificateDer<'_>, uri: &str) -> bool {
+fn has_uri_san(certificate: &CertificateDer<'_>, uri: &str) -> bool {
     let Ok((_, parsed)) = X509Certificate::from_der(certificate) else {
         return false;
     };
@@ -206,27 +207,27 @@ fn names_uri(certificate: &CertificateDer<'_>, uri: &str) -> bool {
 /// The certificate is valid, but for another holder.
 #[derive(Debug, thiserror::Error)]
 #[error("the certificate does not name {expected}")]
-struct WrongHolder {
+struct MissingUriSan {
     expected: String,
 }
 
 fn require_uri(certificate: &CertificateDer<'_>, uri: &str) -> Result<(), rustls::Error> {
-    if names_uri(certificate, uri) {
+    if has_uri_san(certificate, uri) {
         return Ok(());
     }
     let expected = uri.to_owned();
-    let error = CertificateError::Other(OtherError(Arc::new(WrongHolder { expected })));
+    let error = CertificateError::Other(OtherError(Arc::new(MissingUriSan { expected })));
     Err(rustls::Error::InvalidCertificate(error))
 }
 
 /// Verifies that a server is a node of this cluster.
 #[derive(Debug)]
-struct NodeServer {
+struct NodeServerVerifier {
     web_pki: Arc<WebPkiServerVerifier>,
     uri: String,
 }
 
-impl ServerCertVerifier for NodeServer {
+impl ServerCertVerifier for NodeServerVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -267,12 +268,12 @@ impl ServerCertVerifier for NodeServer {
 
 /// Verifies that a client is the expected kind of holder of this cluster.
 #[derive(Debug)]
-struct HolderClient {
+struct RoleClientVerifier {
     web_pki: Arc<dyn ClientCertVerifier>,
     uri: String,
 }
 
-impl ClientCertVerifier for HolderClient {
+impl ClientCertVerifier for RoleClientVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         self.web_pki.root_hint_subjects()
     }

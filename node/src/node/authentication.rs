@@ -4,26 +4,30 @@ use std::sync::Arc;
 
 use confman_store::StateReader;
 
-use super::{ApiKeySource, NodeOptions, Tasks};
+use super::{ApiKeySource, NodeOptions, TaskGroup};
 use crate::auth::api_keys::ApiKeys;
 use crate::auth::authenticator::Authenticator;
-use crate::auth::directory::StateDirectory;
-use crate::auth::service_accounts::ServiceAccounts;
+use crate::auth::service_accounts::ServiceAccountIssuer;
+use crate::auth::source::StateAuthSource;
 
 /// The keys of files, and the authenticator that uses them; one of the tasks follows the issuer of service accounts.
-pub(super) fn authenticator(options: &NodeOptions, state: StateReader, tasks: &Tasks) -> (ApiKeys, Arc<Authenticator>) {
+pub(super) fn build_authenticator(
+    options: &NodeOptions,
+    state: StateReader,
+    tasks: &TaskGroup,
+) -> (ApiKeys, Arc<Authenticator>) {
     let api_keys = match &options.api_keys {
         ApiKeySource::Folder(_) => ApiKeys::default(),
         ApiKeySource::Fixed(keys) => ApiKeys::fixed(keys.iter().map(|(name, text)| (name.as_str(), text.as_str()))),
     };
-    let service_accounts = ServiceAccounts::new(options.service_account_key_discovery);
-    if let Some(folder) = &options.service_account_issuer_dir {
-        service_accounts.load(folder);
-        let following = service_accounts.clone().follow(folder.clone(), tasks.stop.clone());
+    let service_accounts = ServiceAccountIssuer::new(options.service_account_key_discovery);
+    if let Some(dir) = &options.service_account_issuer_dir {
+        service_accounts.load(dir);
+        let following = service_accounts.clone().follow(dir.clone(), tasks.stop.clone());
         tasks.tracker.spawn(following);
     }
-    let directory = Arc::new(StateDirectory::new(state, service_accounts));
+    let source = Arc::new(StateAuthSource::new(state, service_accounts));
     let proxy = options.egress_proxy.clone();
-    let authenticator = Authenticator::with_proxy(api_keys.clone(), directory, options.login_failures, proxy);
+    let authenticator = Authenticator::with_proxy(api_keys.clone(), source, options.login_failures, proxy);
     (api_keys, Arc::new(authenticator))
 }

@@ -7,7 +7,7 @@ use confman_store::OpenError;
 
 use crate::net::tls::TlsError;
 use crate::raft::SettingsError;
-use crate::raft::memory::Forgotten;
+use crate::raft::log_integrity::LogLossError;
 
 /// Why a node cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +50,7 @@ pub enum StartError {
     Raft(String),
     /// The volume is older than what the cluster knows.
     #[error(transparent)]
-    Forgotten(#[from] Forgotten),
+    Forgotten(#[from] LogLossError),
     /// The runtime is going down.
     #[error("the process is stopping")]
     Stopping,

@@ -5,29 +5,29 @@ use std::sync::Arc;
 use confman_api::routes::Port;
 use tonic::service::interceptor::InterceptedService;
 
-use super::parts::Parts;
+use super::components::Components;
 use super::ports::Sockets;
-use super::{NodeOptions, StartError, Tasks};
+use super::{NodeOptions, StartError, TaskGroup};
 use crate::http::router::router;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
-use crate::net::serve::{self, Listener, Windows};
+use crate::net::serve::{self, FlowControlWindows, Listener};
 use crate::net::tls::{NodeCertificate, PublicCertificate};
-use crate::raft::senders::Senders;
+use crate::raft::peer_auth::PeerAuthInterceptor;
 use crate::raft::server::PeerService;
 use crate::raft::service::bootstrap_server::BootstrapServer;
 use crate::raft::service::peer_server::PeerServer;
-use crate::raft::wire::{CheckHeaders, MAX_FRAME_BYTES, Speaker};
+use crate::raft::wire::{CheckHeaders, LocalPeer, MAX_FRAME_BYTES};
 use crate::shares::Shares;
 
-impl Parts {
+impl Components {
     /// Starts every port. Peers are served until Raft has stopped, everybody else until the node begins to stop.
     pub(super) fn serve(
         &self,
         sockets: Sockets,
         options: &NodeOptions,
         tls: Option<NodeCertificate>,
-        speaker: Speaker,
+        local_node: LocalPeer,
     ) -> Result<(), StartError> {
         let listener = |name, socket, tls, router| Listener {
             name,
@@ -37,26 +37,26 @@ impl Parts {
             metrics: self.app.metrics.clone(),
             limits: ConnectionLimits::default(),
             proxies: TrustedProxies::default(),
-            windows: Windows::WIDE,
+            windows: FlowControlWindows::WIDE,
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
-        let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(speaker));
+        let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
         let public = router(Arc::clone(&self.app), Port::Public);
         let metrics = router(Arc::clone(&self.app), Port::Metrics);
         spawn(&self.background, peer);
         spawn(&self.background, listener("metrics", sockets.metrics, None, metrics));
-        let people = self.app.authenticator.people();
-        let own = |folder| PublicCertificate::load(folder, people);
-        let public_tls = options.http_tls_dir.clone().map(own).transpose()?;
+        let client_ca = self.app.authenticator.client_ca();
+        let load = |dir| PublicCertificate::load(dir, client_ca);
+        let public_tls = options.http_tls_dir.clone().map(load).transpose()?;
         let server = public_tls.as_ref().map(|tls| Arc::clone(&tls.server));
         let http = Listener {
             limits: options.connection_limits,
             proxies: options.trusted_proxies.clone(),
-            windows: Windows::NARROW,
+            windows: FlowControlWindows::NARROW,
             ..listener("http", sockets.http, server, public)
         };
         spawn(&self.clients, http);
-        let Tasks { tracker, stop } = &self.background;
+        let TaskGroup { tracker, stop } = &self.background;
         if let Some(public_tls) = public_tls {
             tracker.spawn(public_tls.follow(self.app.metrics.clone(), stop.clone()));
         }
@@ -73,7 +73,7 @@ impl Parts {
         Ok(())
     }
 
-    fn peer_router(&self, speaker: Speaker) -> axum::Router {
+    fn peer_router(&self, local_node: LocalPeer) -> axum::Router {
         let service = PeerServer::new(PeerService {
             raft: self.raft.clone(),
             reader: self.volume.reader.clone(),
@@ -90,22 +90,22 @@ impl Parts {
         .max_decoding_message_size(MAX_FRAME_BYTES)
         .max_encoding_message_size(MAX_FRAME_BYTES);
         let bootstrap = BootstrapServer::new(self.bootstrap.clone());
-        let senders = Senders::new(
+        let peer_auth = PeerAuthInterceptor::new(
             self.raft.clone(),
             self.volume.reader.clone(),
             self.freshness.clone(),
             self.app.metrics.clone(),
         );
-        let from_members = InterceptedService::new(service, senders);
-        let checked = InterceptedService::new(from_members, CheckHeaders::exact(speaker.clone()));
-        let asked = InterceptedService::new(bootstrap, CheckHeaders::any_target(speaker));
+        let from_members = InterceptedService::new(service, peer_auth);
+        let checked = InterceptedService::new(from_members, CheckHeaders::exact(local_node.clone()));
+        let checked_bootstrap = InterceptedService::new(bootstrap, CheckHeaders::any_target(local_node));
         tonic::service::Routes::new(checked)
-            .add_service(asked)
+            .add_service(checked_bootstrap)
             .into_axum_router()
     }
 }
 
-fn spawn(tasks: &Tasks, listener: Listener) {
+fn spawn(tasks: &TaskGroup, listener: Listener) {
     let serving = serve::serve(listener, tasks.tracker.clone(), tasks.stop.clone());
     tasks.tracker.spawn(serving);
 }

@@ -11,7 +11,7 @@ use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
-use crate::net::tls::TlsFolder;
+use crate::net::tls::TlsDirectory;
 use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::watch::WatchLimits;
@@ -41,7 +41,7 @@ pub struct NodeOptions {
     /// Where peers reach it, `host:port`; none for the bound peer address.
     pub advertised: Option<String>,
     /// Its certificate towards peers and operator; none only for a single node on its own loopback.
-    pub tls: Option<TlsFolder>,
+    pub tls: Option<TlsDirectory>,
     /// Folder with the certificate of the public port; none: plain HTTP.
     pub http_tls_dir: Option<PathBuf>,
     /// API keys.

@@ -5,30 +5,30 @@ use std::sync::Arc;
 use confman_core::ids::ClusterId;
 use confman_store::{LogStore, StateMachine, Store};
 
-use super::parts::{Parts, Volume};
+use super::components::{Components, StoreHandles};
 use super::ports::bind;
-use super::{ApiKeySource, Node, NodeOptions, StartError, Tasks};
-use crate::net::tls::{NodeCertificate, TlsFolder};
+use super::{ApiKeySource, Node, NodeOptions, StartError, TaskGroup};
+use crate::net::tls::{NodeCertificate, TlsDirectory};
 use crate::raft::channel::Connector;
-use crate::raft::memory::OwnMemory;
+use crate::raft::log_integrity::PersistedRaftState;
 use crate::raft::peers::Peers;
-use crate::raft::validate::Judge;
-use crate::raft::wire::Speaker;
+use crate::raft::validate::Validator;
+use crate::raft::wire::LocalPeer;
 use crate::raft::{self, Raft};
 use crate::secrets::Secrets;
 
 pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
-    let store = open(&options).await?;
+    let store = open_store(&options).await?;
     check_cluster(&options.cluster_id, &store)?;
-    let own = |folder: TlsFolder| NodeCertificate::load(folder, options.cluster_id.clone());
-    let tls = options.tls.clone().map(own).transpose()?;
+    let load = |dir: TlsDirectory| NodeCertificate::load(dir, options.cluster_id.clone());
+    let tls = options.tls.clone().map(load).transpose()?;
     let (sockets, addresses) = bind(&options).await?;
-    let speaker = Speaker {
+    let local_node = LocalPeer {
         cluster_id: options.cluster_id.clone(),
         node_id: store.identity.get().node_id,
     };
     let client_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_client));
-    let peers = Peers::new(speaker.clone(), Connector::new(client_tls));
+    let peers = Peers::new(local_node.clone(), Connector::new(client_tls));
     let Store {
         mut log,
         mut state_machine,
@@ -40,44 +40,48 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         fault,
     } = store;
     let known_peers = peers.clone();
-    let remembered = OwnMemory::read(&mut log, &mut state_machine).await;
-    let remembered = remembered.map_err(|error| StartError::Raft(error.to_string()))?;
-    let raft = build_raft(&options, &speaker, log.clone(), state_machine, peers.clone()).await?;
-    let volume = Volume {
+    let persisted = PersistedRaftState::read(&mut log, &mut state_machine).await;
+    let persisted = persisted.map_err(|error| StartError::Raft(error.to_string()))?;
+    let raft = build_raft(&options, &local_node, log.clone(), state_machine, peers.clone()).await?;
+    let volume = StoreHandles {
         reader,
         identity,
         backup,
         inbox,
         stats,
-        was_used: remembered.was_used(),
+        was_used: persisted.was_used(),
     };
     let secrets = Secrets::default();
     if let Some(file) = &options.sealing_keys {
         secrets.load(file);
     }
-    let judge = Judge::new(volume.reader.clone(), secrets);
-    let parts = Parts::new(&options, volume, raft, (peers, judge), addresses)?;
-    if let ApiKeySource::Folder(folder) = &options.api_keys {
-        parts.api_keys.load(folder).await;
+    let validator = Validator::new(volume.reader.clone(), secrets);
+    let components = Components::new(&options, volume, raft, (peers, validator), addresses)?;
+    if let ApiKeySource::Folder(dir) = &options.api_keys {
+        components.api_keys.load(dir).await;
     }
-    parts.serve(sockets, &options, tls, speaker)?;
-    parts.run_in_background(&options);
-    if remembered.check(&known_peers).await? {
-        parts.ballot.open();
+    components.serve(sockets, &options, tls, local_node)?;
+    components.spawn_background_tasks(&options);
+    if persisted.check(&known_peers).await? {
+        components.ballot.open();
     } else {
-        let checking =
-            remembered.check_before_voting(parts.raft.clone(), log.clone(), known_peers, parts.ballot.clone());
-        let Tasks { tracker, stop } = &parts.background;
+        let checking = persisted.check_before_voting(
+            components.raft.clone(),
+            log.clone(),
+            known_peers,
+            components.ballot.clone(),
+        );
+        let TaskGroup { tracker, stop } = &components.background;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));
     }
-    parts.raft.run();
-    let Parts {
+    components.raft.run();
+    let Components {
         raft,
         app,
         clients,
         background,
         ..
-    } = parts;
+    } = components;
     Ok(Node {
         addresses,
         app,
@@ -89,9 +93,9 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     })
 }
 
-async fn open(options: &NodeOptions) -> Result<Store, StartError> {
-    let (folder, sizes) = (options.data_dir.clone(), options.store.clone());
-    let opening = tokio::task::spawn_blocking(move || confman_store::open(&folder, &sizes));
+async fn open_store(options: &NodeOptions) -> Result<Store, StartError> {
+    let (dir, sizes) = (options.data_dir.clone(), options.store.clone());
+    let opening = tokio::task::spawn_blocking(move || confman_store::open(&dir, &sizes));
     Ok(opening.await.map_err(|_| StartError::Stopping)??)
 }
 
@@ -111,12 +115,12 @@ fn check_cluster(expected: &ClusterId, store: &Store) -> Result<(), StartError> 
 /// Raft without its tasks: nothing votes before the ports answer.
 async fn build_raft(
     options: &NodeOptions,
-    speaker: &Speaker,
+    local_node: &LocalPeer,
     log: LogStore,
     state_machine: StateMachine,
     peers: Peers,
 ) -> Result<Raft, StartError> {
     let config = raft::config(options.cluster_id.as_str(), options.keep_log_entries, options.pace)?;
-    let built = Raft::build(speaker.node_id, config, peers, log, state_machine).await;
+    let built = Raft::build(local_node.node_id, config, peers, log, state_machine).await;
     built.map_err(|fatal| StartError::Raft(fatal.to_string()))
 }

@@ -30,7 +30,7 @@ use tonic::{Request, Response, Status};
 
 use super::Raft;
 use super::peers::Peers;
-use super::propose::{Origin, ProposeError, Proposer, WriteResult};
+use super::propose::{ProposeError, Proposer, WriteOrigin, WriteResult};
 use super::service::bootstrap_client::BootstrapClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
 
@@ -49,7 +49,7 @@ struct Inner {
     options: BootstrapOptions,
     parts: BootstrapParts,
     /// Two calls at once must not both ask and initialise.
-    one_at_a_time: Mutex<()>,
+    init_lock: Mutex<()>,
 }
 
 /// What this node knows about its own bootstrap.
@@ -86,13 +86,13 @@ impl Bootstrap {
             inner: Arc::new(Inner {
                 options,
                 parts,
-                one_at_a_time: Mutex::new(()),
+                init_lock: Mutex::new(()),
             }),
         }
     }
 
     /// Writes the cluster id beside the node id as soon as the state has one, so that the volume never serves another.
-    pub async fn remember_cluster(self, stop: CancellationToken) {
+    pub async fn persist_cluster_id(self, stop: CancellationToken) {
         let BootstrapParts { state, identity, .. } = &self.inner.parts;
         let mut applied = state.watch_applied();
         loop {
@@ -113,20 +113,20 @@ impl Bootstrap {
     }
 
     /// Bootstraps the cluster, or answers what came of it when it exists.
-    pub async fn initialise(&self, mut body: InitialiseRequest, origin: Origin) -> Result<WriteResult, Problem> {
-        let _turn = self.inner.one_at_a_time.lock().await;
-        let known = self.inner.parts.state.cluster();
-        self.check_cluster(&body, known.as_deref())?;
+    pub async fn initialise(&self, mut body: InitialiseRequest, origin: WriteOrigin) -> Result<WriteResult, Problem> {
+        let _guard = self.inner.init_lock.lock().await;
+        let existing = self.inner.parts.state.cluster();
+        self.check_cluster(&body, existing.as_deref())?;
         // The cluster's record ends bootstrap, not Raft's first entry: what this body says enters with the record.
         let mut initial_version = None;
-        if known.is_none() {
+        if existing.is_none() {
             self.check_token(&body.token).await?;
             self.check_members(&body.members)?;
-            let has_begun = self.is_initialised().await?;
-            if has_begun {
+            let raft_started = self.is_initialised().await?;
+            if raft_started {
                 self.check_membership(&body.members)?;
             }
-            let (members, version) = self.ask_everybody(&body, has_begun).await?;
+            let (members, version) = self.discover_members(&body, raft_started).await?;
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
@@ -138,15 +138,15 @@ impl Bootstrap {
                     version,
                 }));
             }
-            if !has_begun {
+            if !raft_started {
                 self.initialise_raft(members).await?;
             }
         }
         self.propose(body, initial_version, origin).await
     }
 
-    fn check_cluster(&self, body: &InitialiseRequest, known: Option<&ClusterRecord>) -> Result<(), Problem> {
-        if let Some(cluster) = known
+    fn check_cluster(&self, body: &InitialiseRequest, existing: Option<&ClusterRecord>) -> Result<(), Problem> {
+        if let Some(cluster) = existing
             && cluster.cluster_id != body.cluster_id
         {
             let cluster_id = cluster.cluster_id.clone();
@@ -209,34 +209,34 @@ impl Bootstrap {
         let metrics = self.inner.parts.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let nodes = metrics.membership_config.membership().nodes();
-        let begun: BTreeSet<&String> = nodes.map(|(_, member)| &member.address).collect();
-        if begun == members.iter().collect() {
+        let current: BTreeSet<&String> = nodes.map(|(_, member)| &member.address).collect();
+        if current == members.iter().collect() {
             return Ok(());
         }
-        let begun = Vec::from_iter(begun);
-        let detail = format!("this cluster has begun with other members: {begun:?}");
+        let current = Vec::from_iter(current);
+        let detail = format!("this cluster has begun with other members: {current:?}");
         Err(Problem::new(ProblemType::Conflict, detail).field("members"))
     }
 
     /// The ids of all members, this one's included, once every one of them agrees; and the cluster version that all support.
-    async fn ask_everybody(
+    async fn discover_members(
         &self,
         body: &InitialiseRequest,
-        has_begun: bool,
+        raft_started: bool,
     ) -> Result<(BTreeMap<NodeId, Member>, u16), Problem> {
         let token_sha256 = Bytes::copy_from_slice(&sha256(body.token.trim().as_bytes()));
         let others = body.members.iter().skip(1);
-        let asked = others.map(|address| ask_who(&self.inner.parts.peers, address, token_sha256.clone()));
-        let answers = futures::future::join_all(asked).await;
+        let requests = others.map(|address| send_hello(&self.inner.parts.peers, address, token_sha256.clone()));
+        let responses = futures::future::join_all(requests).await;
         let own = Member {
             address: self.inner.options.advertised.clone(),
         };
         let mut members = BTreeMap::from([(self.inner.parts.identity.get().node_id, own)]);
         let mut version = SUPPORTED_CLUSTER_VERSION;
-        for (address, answer) in body.members.iter().skip(1).zip(answers) {
-            let hello = agreed(address, answer, has_begun)?;
+        for (address, response) in body.members.iter().skip(1).zip(responses) {
+            let hello = check_hello(address, response, raft_started)?;
             let id = hello.node_id;
-            version = version.min(hello.understood());
+            version = version.min(hello.supported_version());
             let member = Member {
                 address: address.clone(),
             };
@@ -264,7 +264,7 @@ impl Bootstrap {
         &self,
         body: InitialiseRequest,
         initial_version: Option<u16>,
-        origin: Origin,
+        origin: WriteOrigin,
     ) -> Result<WriteResult, Problem> {
         let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
         // Without a leader by then, proposing says so.
@@ -296,19 +296,19 @@ impl Bootstrap {
             delegations,
             initial_version,
         });
-        let answered = self.inner.parts.proposer.propose(command, origin).await;
-        answered.map_err(|error| propose_problem(&error))
+        let result = self.inner.parts.proposer.propose(command, origin).await;
+        result.map_err(|error| propose_problem(&error))
     }
 
     async fn is_initialised(&self) -> Result<bool, Problem> {
-        let answer = self.inner.parts.raft.is_initialized().await;
-        answer.map_err(|error| internal(&error))
+        let result = self.inner.parts.raft.is_initialized().await;
+        result.map_err(|error| internal(&error))
     }
 
     /// Index up to which `id` is known to have had the log, by the last comparison or since this node led.
-    fn kept_by(&self, id: NodeId) -> u64 {
+    fn acked_index(&self, id: NodeId) -> u64 {
         let BootstrapParts { state, peers, .. } = &self.inner.parts;
-        state.durable_index_of(id).max(peers.kept_by(id))
+        state.durable_index_of(id).max(peers.acked_index(id))
     }
 }
 
@@ -329,32 +329,39 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
             matched_index: matched_index(&metrics, request.node_id).unwrap_or(0),
             term: metrics.current_term,
             cluster_version: SUPPORTED_CLUSTER_VERSION.into(),
-            kept_index: self.kept_by(request.node_id),
+            kept_index: self.acked_index(request.node_id),
             voted_for: (metrics.current_term > 0).then_some(metrics.vote.leader_id.node_id),
         };
-        Ok(Response::new(Frame::of(&response)))
+        Ok(Response::new(Frame::from_message(&response)))
     }
 }
 
 /// Who is at `address`, and whether it is empty and was given the token with this digest.
-pub(super) async fn ask_who(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
+pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
     let channel = peers.connector().channel(address).map_err(|error| error.to_string())?;
-    let headers = CallHeaders::new(peers.speaker(), 0);
+    let headers = CallHeaders::new(peers.local_node(), 0);
     let mut client = BootstrapClient::with_interceptor(channel, headers);
-    let frame = Frame::of(&HelloRequest {
+    let frame = Frame::from_message(&HelloRequest {
         token_sha256,
-        node_id: peers.speaker().node_id,
+        node_id: peers.local_node().node_id,
     });
     match tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await {
-        Ok(Ok(answer)) => answer.into_inner().read().map_err(|status| status.message().to_owned()),
+        Ok(Ok(response)) => response
+            .into_inner()
+            .read()
+            .map_err(|status| status.message().to_owned()),
         Ok(Err(status)) => Err(status.message().to_owned()),
         Err(_) => Err(format!("no answer within {} ms", HELLO_TIMEOUT.as_millis())),
     }
 }
 
 /// The peer's answer, if it may become a member.
-fn agreed(address: &str, answer: Result<HelloResponse, String>, has_begun: bool) -> Result<HelloResponse, Problem> {
-    match answer {
+fn check_hello(
+    address: &str,
+    response: Result<HelloResponse, String>,
+    raft_started: bool,
+) -> Result<HelloResponse, Problem> {
+    match response {
         Err(reason) => {
             let detail = format!("waiting for {address}: {reason}");
             Err(Problem::new(ProblemType::NotInitialised, detail))
@@ -363,7 +370,7 @@ fn agreed(address: &str, answer: Result<HelloResponse, String>, has_begun: bool)
             let detail = format!("waiting for {address}: it was not started with this token");
             Err(Problem::new(ProblemType::NotInitialised, detail).field("token"))
         }
-        Ok(HelloResponse { empty: false, .. }) if !has_begun => {
+        Ok(HelloResponse { empty: false, .. }) if !raft_started => {
             let detail = format!("{address} belongs to a cluster already; a new one needs empty volumes");
             Err(Problem::new(ProblemType::Conflict, detail).field("members"))
         }

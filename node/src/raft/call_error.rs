@@ -1,5 +1,6 @@
 //! Why a call to a peer failed, and what openraft makes of it.
 
+pub use crate::compat::raft_call_error::*;
 use confman_store::{CodecError, TypeConfig};
 use openraft::AnyError;
 use openraft::errors::{NetworkError, RPCError, StreamingError, Unreachable};
@@ -7,7 +8,7 @@ use tonic::{Code, Status};
 
 /// Why a call to a peer failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallError {
+pub enum PeerCallError {
     /// There is no connection: nothing was sent.
     #[error("no connection: {0}")]
     NotConnected(String),
@@ -19,7 +20,7 @@ pub enum CallError {
     Broken(String),
 }
 
-impl CallError {
+impl PeerCallError {
     /// What kind it is, for comparing.
     pub const fn kind(&self) -> u8 {
         match self {
@@ -30,7 +31,7 @@ impl CallError {
     }
 }
 
-impl From<Status> for CallError {
+impl From<Status> for PeerCallError {
     fn from(status: Status) -> Self {
         if let Some(reason) = connect_error(&status) {
             Self::NotConnected(reason)
@@ -42,31 +43,31 @@ impl From<Status> for CallError {
     }
 }
 
-impl From<CodecError> for CallError {
+impl From<CodecError> for PeerCallError {
     fn from(error: CodecError) -> Self {
         Self::Broken(error.to_string())
     }
 }
 
 /// Only what will not be better at once makes openraft back off: no connection, or a peer that is somebody else.
-impl From<CallError> for RPCError<TypeConfig> {
-    fn from(error: CallError) -> Self {
+impl From<PeerCallError> for RPCError<TypeConfig> {
+    fn from(error: PeerCallError) -> Self {
         match error {
-            CallError::NotConnected(_) | CallError::Refused(_) => {
+            PeerCallError::NotConnected(_) | PeerCallError::Refused(_) => {
                 Self::Unreachable(Unreachable::new(&AnyError::new(&error)))
             }
-            CallError::Broken(_) => Self::Network(NetworkError::new(&AnyError::new(&error))),
+            PeerCallError::Broken(_) => Self::Network(NetworkError::new(&AnyError::new(&error))),
         }
     }
 }
 
-impl From<CallError> for StreamingError<TypeConfig> {
-    fn from(error: CallError) -> Self {
+impl From<PeerCallError> for StreamingError<TypeConfig> {
+    fn from(error: PeerCallError) -> Self {
         match error {
-            CallError::NotConnected(_) | CallError::Refused(_) => {
+            PeerCallError::NotConnected(_) | PeerCallError::Refused(_) => {
                 Self::Unreachable(Unreachable::new(&AnyError::new(&error)))
             }
-            CallError::Broken(_) => Self::Network(NetworkError::new(&AnyError::new(&error))),
+            PeerCallError::Broken(_) => Self::Network(NetworkError::new(&AnyError::new(&error))),
         }
     }
 }

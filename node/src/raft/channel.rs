@@ -14,7 +14,7 @@ use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::net::tls::Live;
+use crate::net::tls::Reloadable;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// A handshake costs both sides CPU, which a busy machine may not have at once.
@@ -27,7 +27,7 @@ const CONNECTION_WINDOW: u32 = 16 << 20;
 /// Makes connections to peers.
 #[derive(Clone)]
 pub struct Connector {
-    tls: Option<Live<ClientConfig>>,
+    tls: Option<Reloadable<ClientConfig>>,
 }
 
 /// The connections to one peer; each is opened when first used, and again when it breaks.
@@ -45,7 +45,7 @@ pub struct PeerChannels {
 
 impl Connector {
     /// A connector; without TLS only for one node on its own loopback.
-    pub fn new(tls: Option<Live<ClientConfig>>) -> Self {
+    pub fn new(tls: Option<Reloadable<ClientConfig>>) -> Self {
         Self { tls }
     }
 

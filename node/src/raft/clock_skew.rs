@@ -12,43 +12,44 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
+pub use crate::compat::raft_clock_skew::*;
 use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
-use crate::raft::{Raft, handover, leadership};
+use crate::raft::{Raft, leader_transfer, leadership};
 #[doc(hidden)]
 pub use crate::time::now;
 
 /// How far ahead a clock may be. Clocks that anybody keeps differ by milliseconds.
-const TOLERANCE: Duration = Duration::from_mins(1);
+const MAX_SKEW: Duration = Duration::from_mins(1);
 /// A clock that goes so much further than time does has been set.
-const LEAP: Duration = Duration::from_secs(10);
+const MAX_JUMP: Duration = Duration::from_secs(10);
 /// Between two comparisons of a clock that is believed.
-const INTERVAL: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Least pause between two comparisons.
-const SOON: Duration = Duration::from_millis(200);
+const MIN_CHECK_DELAY: Duration = Duration::from_millis(200);
 
 /// The clock of this node, as far as it can be believed. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Clock {
+pub struct CheckedClock {
     inner: Arc<Inner>,
 }
 
 #[derive(Debug, Default)]
 struct Inner {
     /// When it was last found right, by itself and by the processor; none if it is wrong or was never compared.
-    right: Mutex<Option<(Timestamp, Instant)>>,
-    doubted: Notify,
+    verified_at: Mutex<Option<(Timestamp, Instant)>>,
+    recheck: Notify,
 }
 
-impl Clock {
+impl CheckedClock {
     /// What it shows; none while it cannot be believed.
-    pub fn believed(&self) -> Option<Timestamp> {
-        let (now, right) = (now(), *self.inner.right.lock());
-        let is_believed = right.is_some_and(|(shown, at)| ahead(now, shown) <= at.elapsed() + LEAP);
-        if !is_believed {
-            self.inner.doubted.notify_one();
+    pub fn trusted_now(&self) -> Option<Timestamp> {
+        let (now, verified_at) = (now(), *self.inner.verified_at.lock());
+        let is_trusted = verified_at.is_some_and(|(wall_time, at)| ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
+        if !is_trusted {
+            self.inner.recheck.notify_one();
         }
-        is_believed.then_some(now)
+        is_trusted.then_some(now)
     }
 
     /// Compares it with those of the other voters again and again, until `stop`.
@@ -59,49 +60,49 @@ impl Clock {
             // was not known before.
             let is_alone = others.is_empty() && leadership::is_member(&raft, *raft.node_id());
             if is_alone || others.iter().any(Option::is_some) {
-                let right = self.judge(others.into_iter().flatten());
-                if let Err(right) = right {
+                let in_sync = self.check_skew(others.into_iter().flatten());
+                if let Err(in_sync) = in_sync {
                     // Whoever leads next goes on; without a successor nothing is written here all the same.
-                    handover::hand_over(&raft, |id| right.contains(&id)).await;
+                    leader_transfer::transfer_leadership(&raft, |id| in_sync.contains(&id)).await;
                 }
             }
-            let is_right = self.inner.right.lock().is_some();
-            let pause = async {
-                tokio::time::sleep(SOON).await;
-                if is_right {
+            let is_trusted = self.inner.verified_at.lock().is_some();
+            let delay = async {
+                tokio::time::sleep(MIN_CHECK_DELAY).await;
+                if is_trusted {
                     // Either way it is compared again.
-                    let _ = tokio::time::timeout(INTERVAL, self.inner.doubted.notified()).await;
+                    let _ = tokio::time::timeout(CHECK_INTERVAL, self.inner.recheck.notified()).await;
                 }
             };
-            if stop.run_until_cancelled(pause).await.is_none() {
+            if stop.run_until_cancelled(delay).await.is_none() {
                 return;
             }
         }
     }
 
     /// Compares it with those of `others`. If it is wrong: whose are right.
-    fn judge(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
+    fn check_skew(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
         let now = now();
         let others: BTreeMap<_, _> = others
             .filter_map(|report| Some((report.node_id, report.time()?)))
             .collect();
-        let middle = median(now, others.values());
-        let error = ahead(now, middle);
-        let is_right = |time| ahead(time, middle) <= TOLERANCE;
-        let right = is_right(now).then(|| (now, Instant::now()));
-        let was_right = std::mem::replace(&mut *self.inner.right.lock(), right).is_some();
-        if right.is_some() {
+        let reference = median(now, others.values());
+        let skew = ahead(now, reference);
+        let is_in_sync = |time| ahead(time, reference) <= MAX_SKEW;
+        let verified_at = is_in_sync(now).then(|| (now, Instant::now()));
+        let was_trusted = std::mem::replace(&mut *self.inner.verified_at.lock(), verified_at).is_some();
+        if verified_at.is_some() {
             return Ok(());
         }
-        if was_right {
+        if was_trusted {
             tracing::error!(
-                seconds = error.as_secs(),
+                seconds = skew.as_secs(),
                 "clock skew: this node's clock is ahead of the others; it does not lead until the clock is corrected"
             );
         }
         Err(others
             .into_iter()
-            .filter(|(_, time)| is_right(*time))
+            .filter(|(_, time)| is_in_sync(*time))
             .map(|(id, _)| id)
             .collect())
     }
@@ -124,26 +125,29 @@ fn median<'t>(own: Timestamp, others: impl Iterator<Item = &'t Timestamp>) -> Ti
 mod tests {
     use super::*;
 
-    fn off(seconds: i64) -> Timestamp {
+    fn offset_now(seconds: i64) -> Timestamp {
         Timestamp::from_millis(now().as_millis() + seconds * 1000)
     }
 
     /// Compares `clock` with others that are so many seconds off; which of them, from 1, are right if it is wrong.
-    fn judge(clock: &Clock, others: &[i64]) -> Option<Vec<NodeId>> {
+    fn check_against(clock: &CheckedClock, others: &[i64]) -> Option<Vec<NodeId>> {
         let reports = others.iter().zip(1..).map(|(seconds, node_id)| MemberReport {
             node_id,
-            time: off(*seconds).as_millis(),
+            time: offset_now(*seconds).as_millis(),
             ..MemberReport::default()
         });
-        clock.judge(reports).err().map(|right| right.into_iter().collect())
+        clock
+            .check_skew(reports)
+            .err()
+            .map(|in_sync| in_sync.into_iter().collect())
     }
 
     #[test]
-    fn a_clock_is_believed_once_it_was_compared_and_while_most_are_not_behind_it() {
-        let clock = Clock::default();
-        assert_eq!(clock.believed(), None, "nobody has looked yet");
-        assert_eq!(judge(&clock, &[]), None, "there is no other");
-        for (others, right) in [
+    fn clock_is_trusted_unless_ahead_of_majority() {
+        let clock = CheckedClock::default();
+        assert_eq!(clock.trusted_now(), None, "nobody has looked yet");
+        assert_eq!(check_against(&clock, &[]), None, "there is no other");
+        for (others, in_sync) in [
             (&[0, 0][..], None),
             (&[-7200, -7200], Some(vec![1, 2])),
             (&[-7200, 0], None),
@@ -152,20 +156,20 @@ mod tests {
             (&[7200], None),
             (&[0, -7200, -7200, -7200], Some(vec![2, 3, 4])),
         ] {
-            assert_eq!(judge(&clock, others), right, "{others:?}");
-            assert_eq!(clock.believed().is_some(), right.is_none(), "{others:?}");
+            assert_eq!(check_against(&clock, others), in_sync, "{others:?}");
+            assert_eq!(clock.trusted_now().is_some(), in_sync.is_none(), "{others:?}");
         }
     }
 
     #[test]
-    fn a_clock_that_leaps_ahead_is_not_believed_until_it_is_compared_again() {
-        let clock = Clock::default();
+    fn forward_jump_is_untrusted_until_next_comparison() {
+        let clock = CheckedClock::default();
         // As if it had shown an hour less a moment ago.
-        *clock.inner.right.lock() = Some((off(-3600), Instant::now()));
-        assert_eq!(clock.believed(), None);
-        assert_eq!(judge(&clock, &[0]), None);
-        assert!(clock.believed().is_some());
-        *clock.inner.right.lock() = Some((off(3600), Instant::now()));
-        assert!(clock.believed().is_some(), "one that goes back ends nothing early");
+        *clock.inner.verified_at.lock() = Some((offset_now(-3600), Instant::now()));
+        assert_eq!(clock.trusted_now(), None);
+        assert_eq!(check_against(&clock, &[0]), None);
+        assert!(clock.trusted_now().is_some());
+        *clock.inner.verified_at.lock() = Some((offset_now(3600), Instant::now()));
+        assert!(clock.trusted_now().is_some(), "one that goes back ends nothing early");
     }
 }

@@ -15,10 +15,11 @@ use tokio_util::sync::CancellationToken;
 use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
+pub use crate::compat::raft_comparison::*;
 use crate::telemetry::metrics::Metrics;
 
 /// What a leader compares with.
-pub struct Comparer {
+pub struct ConsistencyChecker {
     /// Knows how far the members were at the last comparison.
     pub state: StateReader,
     /// Asks the members.
@@ -30,13 +31,18 @@ pub struct Comparer {
 }
 
 /// Has the replicas compared while this node leads, until `stop`.
-pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receiver<bool>, stop: CancellationToken) {
-    let Comparer {
+pub async fn run(
+    checker: ConsistencyChecker,
+    interval: Duration,
+    leading: watch::Receiver<bool>,
+    stop: CancellationToken,
+) {
+    let ConsistencyChecker {
         state,
         reporter,
         proposer,
         metrics,
-    } = comparer;
+    } = checker;
     let mut ticks = tokio::time::interval(interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     // True while something was written before the last comparison, which the next one confirms.
@@ -46,19 +52,19 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
             is_unconfirmed = true;
             continue;
         }
-        let own = reporter.own();
-        let is_written = own.last_applied_index > own.checkpoint_index;
-        if !is_written && !is_unconfirmed {
+        let own = reporter.local_report();
+        let has_new_writes = own.last_applied_index > own.checkpoint_index;
+        if !has_new_writes && !is_unconfirmed {
             continue;
         }
         let others = reporter.other_voters().await;
         if !has_majority(&own, &others) {
             continue;
         }
-        let agreed = agreed(&own, &others);
+        let agreed = majority_checkpoint(&own, &others);
         // Another comparison would replace the hashes, and nobody could tell any more.
-        if agreed.is_none() && differ(&own, &others) {
-            metrics.replicas_disputed();
+        if agreed.is_none() && has_diverged(&own, &others) {
+            metrics.record_disputed_comparison();
             tracing::error!(
                 index = own.checkpoint_index,
                 "replicas have diverged and no quorum agrees on a state; restore the unavailable members"
@@ -67,11 +73,11 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
         }
         let comparison = CompareReplicas {
             agreed,
-            kept: reporter.kept(&state),
+            kept: reporter.acked_indexes(&state),
         };
-        match proposer.propose_here(Command::CompareReplicas(comparison)).await {
+        match proposer.propose_as_leader(Command::CompareReplicas(comparison)).await {
             // A write may have been committed while the reports were collected.
-            Ok(answered) => is_unconfirmed = is_written || answered.position.index > own.last_applied_index + 1,
+            Ok(result) => is_unconfirmed = has_new_writes || result.position.index > own.last_applied_index + 1,
             Err(error) => tracing::debug!(%error, "the replicas cannot be compared now"),
         }
     }
@@ -80,31 +86,31 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
 /// How many voters have noted each index, version and hash. What several versions of the program wrote is left out: the same content may
 /// have another form.
 fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTreeMap<(u64, &'r str, &'r [u8]), usize> {
-    let answers = std::iter::once(own).chain(others.iter().flatten());
-    let mut noted = BTreeMap::new();
-    for report in answers.filter(|report| report.checkpoint_index > 0 && !report.checkpoint_version.is_empty()) {
+    let reports = std::iter::once(own).chain(others.iter().flatten());
+    let mut counts = BTreeMap::new();
+    for report in reports.filter(|report| report.checkpoint_index > 0 && !report.checkpoint_version.is_empty()) {
         let key = (
             report.checkpoint_index,
             report.checkpoint_version.as_str(),
             report.checkpoint_hash.as_slice(),
         );
-        *noted.entry(key).or_default() += 1;
+        *counts.entry(key).or_default() += 1;
     }
-    noted
+    counts
 }
 
 /// True if most voters have come to the last comparison: before that it is too early to judge it.
 fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let voters = others.len() + 1;
-    let there = others
+    let reached = others
         .iter()
         .flatten()
         .filter(|other| other.checkpoint_index == own.checkpoint_index);
-    there.count() + 1 > voters / 2
+    reached.count() + 1 > voters / 2
 }
 
 /// True if two voters have come to different states by the same entries.
-fn differ(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
+fn has_diverged(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let mut seen = BTreeSet::new();
     tally(own, others)
         .into_keys()
@@ -112,7 +118,7 @@ fn differ(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
 }
 
 /// What a majority of the voters has noted; none if there is no such majority.
-fn agreed(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
+fn majority_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
     let voters = others.len() + 1;
     let ((index, version, hash), _) = tally(own, others)
         .into_iter()
@@ -141,7 +147,7 @@ mod tests {
         }
     }
 
-    fn noted(index: u64, hash: &[u8]) -> Checkpoint {
+    fn checkpoint(index: u64, hash: &[u8]) -> Checkpoint {
         Checkpoint {
             index,
             hash: Digest::of(hash),
@@ -150,34 +156,54 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_of_the_voters_is_right() {
+    fn majority_of_voters_decides_checkpoint() {
         let (one, other) = (report(7, b"one"), report(7, b"other"));
         let both = [Some(one.clone()), Some(one.clone())];
-        assert_eq!(agreed(&one, &both), Some(noted(7, b"one")));
-        assert_eq!(agreed(&other, &both), Some(noted(7, b"one")), "the leader may be wrong");
-        assert_eq!(agreed(&one, &[Some(one.clone()), None]), Some(noted(7, b"one")));
-        assert_eq!(agreed(&one, &[Some(other.clone()), None]), None);
-        assert_eq!(agreed(&one, &[None, None]), None);
-        assert_eq!(agreed(&one, &[Some(other), Some(report(7, b"third"))]), None);
-        assert_eq!(agreed(&one, &[]), Some(noted(7, b"one")));
+        assert_eq!(majority_checkpoint(&one, &both), Some(checkpoint(7, b"one")));
+        assert_eq!(
+            majority_checkpoint(&other, &both),
+            Some(checkpoint(7, b"one")),
+            "the leader may be wrong"
+        );
+        assert_eq!(
+            majority_checkpoint(&one, &[Some(one.clone()), None]),
+            Some(checkpoint(7, b"one"))
+        );
+        assert_eq!(majority_checkpoint(&one, &[Some(other.clone()), None]), None);
+        assert_eq!(majority_checkpoint(&one, &[None, None]), None);
+        assert_eq!(
+            majority_checkpoint(&one, &[Some(other), Some(report(7, b"third"))]),
+            None
+        );
+        assert_eq!(majority_checkpoint(&one, &[]), Some(checkpoint(7, b"one")));
     }
 
     #[test]
-    fn nothing_is_agreed_before_the_first_comparison_or_between_versions() {
-        assert_eq!(agreed(&report(0, b""), &[Some(report(0, b"")), None]), None);
-        let of = |version: &str| MemberReport {
+    fn no_majority_without_checkpoint_or_common_version() {
+        assert_eq!(
+            majority_checkpoint(&report(0, b""), &[Some(report(0, b"")), None]),
+            None
+        );
+        let with_version = |version: &str| MemberReport {
             checkpoint_version: version.to_owned(),
             ..report(7, b"one")
         };
-        assert_eq!(agreed(&of("1"), &[Some(of("2")), None]), None);
-        assert_eq!(agreed(&of(""), &[Some(of("")), Some(of(""))]), None, "several wrote it");
+        assert_eq!(
+            majority_checkpoint(&with_version("1"), &[Some(with_version("2")), None]),
+            None
+        );
+        assert_eq!(
+            majority_checkpoint(&with_version(""), &[Some(with_version("")), Some(with_version(""))]),
+            None,
+            "several wrote it"
+        );
     }
 
     #[test]
-    fn a_member_that_lags_or_is_away_does_not_differ() {
+    fn lagging_or_unreachable_member_is_not_divergent() {
         let own = report(7, b"one");
-        assert!(differ(&own, &[Some(report(7, b"other")), None]));
-        assert!(!differ(&own, &[Some(report(5, b"other")), None]));
-        assert!(!differ(&own, &[Some(own.clone()), None]));
+        assert!(has_diverged(&own, &[Some(report(7, b"other")), None]));
+        assert!(!has_diverged(&own, &[Some(report(5, b"other")), None]));
+        assert!(!has_diverged(&own, &[Some(own.clone()), None]));
     }
 }

@@ -11,59 +11,60 @@ use confman_store::types::NodeId;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
+pub use crate::compat::raft_disk_space::*;
 use crate::raft::wire::MemberReport;
 
 /// How often the volume is looked at: at full speed a log grows by much less than the reserve in this time.
-const INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A small volume keeps at most this part of itself back.
-const LARGEST_PART: u64 = 8;
+const RESERVE_DIVISOR: u64 = 8;
 
 /// Whether there is room on the volume of this node. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Room {
+pub struct DiskSpace {
     inner: Arc<Inner>,
 }
 
 #[derive(Debug)]
 struct Inner {
-    folder: PathBuf,
+    dir: PathBuf,
     /// Bytes to keep free.
     reserve: u64,
     free: AtomicU64,
     total: AtomicU64,
-    is_short: AtomicBool,
+    is_low: AtomicBool,
     /// Of the volumes of the others, while this node leads: no majority of the voters has room.
-    others_are_short: AtomicBool,
+    quorum_is_low: AtomicBool,
 }
 
-impl Room {
+impl DiskSpace {
     /// On the volume with `folder`, of which `reserve` bytes, or an eighth of a small one, stay free.
     ///
     /// # Errors
     /// If the file system cannot be asked.
-    pub fn of(folder: &Path, reserve: u64) -> io::Result<Self> {
-        let room = Self {
+    pub fn new(dir: &Path, reserve: u64) -> io::Result<Self> {
+        let disk_space = Self {
             inner: Arc::new(Inner {
-                folder: folder.to_owned(),
+                dir: dir.to_owned(),
                 reserve,
                 free: AtomicU64::new(0),
                 total: AtomicU64::new(0),
-                is_short: AtomicBool::new(false),
-                others_are_short: AtomicBool::new(false),
+                is_low: AtomicBool::new(false),
+                quorum_is_low: AtomicBool::new(false),
             }),
         };
-        room.look()?;
-        Ok(room)
+        disk_space.measure()?;
+        Ok(disk_space)
     }
 
     /// True while this node writes nothing for others, if it leads.
-    pub fn is_short(&self) -> bool {
-        self.here_is_short() || self.inner.others_are_short.load(Ordering::Relaxed)
+    pub fn is_low(&self) -> bool {
+        self.is_low_locally() || self.inner.quorum_is_low.load(Ordering::Relaxed)
     }
 
     /// True while it is the volume of this node that lacks room.
-    pub fn here_is_short(&self) -> bool {
-        self.inner.is_short.load(Ordering::Relaxed)
+    pub fn is_low_locally(&self) -> bool {
+        self.inner.is_low.load(Ordering::Relaxed)
     }
 
     /// Bytes that were free to the node when it last looked.
@@ -77,16 +78,16 @@ impl Room {
     }
 
     /// Notes the free space of the other voters: a node whose volume is full stops, and a majority must not.
-    pub(crate) fn note_others(&self, others: &[Option<MemberReport>]) {
-        let was_short = self.inner.others_are_short.load(Ordering::Relaxed);
+    pub(crate) fn record_voters(&self, others: &[Option<MemberReport>]) {
+        let was_low = self.inner.quorum_is_low.load(Ordering::Relaxed);
         let is_short = |report: &MemberReport| {
-            let reserve = reserve(report.total_bytes, self.inner.reserve);
-            is_short(was_short, report.free_bytes, reserve)
+            let reserve = effective_reserve(report.total_bytes, self.inner.reserve);
+            is_below_reserve(was_low, report.free_bytes, reserve)
         };
-        let short = others.iter().flatten().filter(|report| is_short(report)).count();
-        let silent = others.iter().filter(|report| report.is_none()).count();
-        let are_short = are_too_many(short, silent, others.len() + 1);
-        if self.inner.others_are_short.swap(are_short, Ordering::Relaxed) != are_short {
+        let low = others.iter().flatten().filter(|report| is_short(report)).count();
+        let unreachable = others.iter().filter(|report| report.is_none()).count();
+        let are_short = is_quorum_at_risk(low, unreachable, others.len() + 1);
+        if self.inner.quorum_is_low.swap(are_short, Ordering::Relaxed) != are_short {
             tracing::warn!(are_short, "whether a quorum of nodes has free disk space has changed");
         }
     }
@@ -98,11 +99,11 @@ impl Room {
 
     /// Looks again and again, until `stop`.
     pub async fn watch(self, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(INTERVAL);
+        let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-            let room = self.clone();
-            match tokio::task::spawn_blocking(move || room.look()).await {
+            let disk_space = self.clone();
+            match tokio::task::spawn_blocking(move || disk_space.measure()).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => tracing::warn!(%error, "cannot read the free space of the volume"),
                 Err(error) => tracing::error!(%error, "cannot inspect the volume"),
@@ -110,23 +111,23 @@ impl Room {
         }
     }
 
-    fn look(&self) -> io::Result<()> {
-        let volume = rustix::fs::statvfs(&self.inner.folder)?;
+    fn measure(&self) -> io::Result<()> {
+        let volume = rustix::fs::statvfs(&self.inner.dir)?;
         let free = volume.f_bavail.saturating_mul(volume.f_frsize);
         let total = volume.f_blocks.saturating_mul(volume.f_frsize);
-        let reserve = reserve(total, self.inner.reserve);
+        let reserve = effective_reserve(total, self.inner.reserve);
         self.inner.free.store(free, Ordering::Relaxed);
         self.inner.total.store(total, Ordering::Relaxed);
-        let was_short = self.here_is_short();
-        let is_short = is_short(was_short, free, reserve);
-        self.inner.is_short.store(is_short, Ordering::Relaxed);
+        let was_short = self.is_low_locally();
+        let is_short = is_below_reserve(was_short, free, reserve);
+        self.inner.is_low.store(is_short, Ordering::Relaxed);
         if is_short && !was_short {
             tracing::error!(
                 free,
                 reserve,
                 "the volume is almost full: writes are refused until space is freed"
             );
-            self.make_room();
+            self.reclaim_space();
         } else if was_short && !is_short {
             tracing::info!(free, reserve, "the volume has free space again: writes resume");
         }
@@ -134,8 +135,8 @@ impl Room {
     }
 
     /// What a recovery has set aside is a last resort, and worth less than a node that works.
-    fn make_room(&self) {
-        match confman_store::remove_set_aside(&self.inner.folder) {
+    fn reclaim_space(&self) {
+        match confman_store::remove_set_aside(&self.inner.dir) {
             Ok(true) => tracing::warn!("removing pre-recovery data to free space"),
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "cannot remove pre-recovery data"),
@@ -143,15 +144,15 @@ impl Room {
     }
 }
 
-fn reserve(volume: u64, wanted: u64) -> u64 {
-    wanted.min(volume / LARGEST_PART)
+fn effective_reserve(volume_bytes: u64, configured: u64) -> u64 {
+    configured.min(volume_bytes / RESERVE_DIVISOR)
 }
 
 /// Each must have the margin at which writes resume, so none would hand the leadership straight back.
-fn successors(others: &[Option<MemberReport>], wanted_reserve: u64) -> Vec<NodeId> {
+fn successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<NodeId> {
     let has_space = |report: &&MemberReport| {
-        let reserve = reserve(report.total_bytes, wanted_reserve);
-        !is_short(true, report.free_bytes, reserve)
+        let reserve = effective_reserve(report.total_bytes, configured_reserve);
+        !is_below_reserve(true, report.free_bytes, reserve)
     };
     let with_space = others.iter().flatten().filter(has_space);
     let ids: Vec<_> = with_space.map(|report| report.node_id).collect();
@@ -161,13 +162,13 @@ fn successors(others: &[Option<MemberReport>], wanted_reserve: u64) -> Vec<NodeI
 
 /// True if of `voters` no majority is left once the `short` ones have stopped: those that are `silent` may have stopped already. While none
 /// is short, silence says nothing about volumes.
-fn are_too_many(short: usize, silent: usize, voters: usize) -> bool {
-    short > 0 && voters - short - silent <= voters / 2
+fn is_quorum_at_risk(low: usize, unreachable: usize, voters: usize) -> bool {
+    low > 0 && voters - low - unreachable <= voters / 2
 }
 
 /// A little more than the reserve must be free before writes go on, so that they do not stop again at once.
-fn is_short(was_short: bool, free: u64, reserve: u64) -> bool {
-    free < if was_short { reserve + reserve / 8 } else { reserve }
+fn is_below_reserve(was_low: bool, free: u64, reserve: u64) -> bool {
+    free < if was_low { reserve + reserve / 8 } else { reserve }
 }
 
 #[cfg(test)]
@@ -175,30 +176,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_small_volume_keeps_less_back() {
-        assert_eq!(reserve(100 << 30, 256 << 20), 256 << 20);
-        assert_eq!(reserve(1 << 30, 256 << 20), 128 << 20);
+    fn reserve_is_capped_on_small_volume() {
+        assert_eq!(effective_reserve(100 << 30, 256 << 20), 256 << 20);
+        assert_eq!(effective_reserve(1 << 30, 256 << 20), 128 << 20);
     }
 
     #[test]
-    fn a_majority_must_have_room() {
-        assert!(!are_too_many(0, 0, 1));
-        assert!(!are_too_many(1, 0, 3));
-        assert!(are_too_many(2, 0, 3));
-        assert!(are_too_many(1, 0, 2));
-        assert!(!are_too_many(2, 0, 5));
+    fn quorum_is_at_risk_without_majority_with_space() {
+        assert!(!is_quorum_at_risk(0, 0, 1));
+        assert!(!is_quorum_at_risk(1, 0, 3));
+        assert!(is_quorum_at_risk(2, 0, 3));
+        assert!(is_quorum_at_risk(1, 0, 2));
+        assert!(!is_quorum_at_risk(2, 0, 5));
     }
 
     #[test]
-    fn who_is_silent_is_not_counted_on_once_another_volume_is_almost_full() {
-        assert!(are_too_many(1, 1, 3));
-        assert!(!are_too_many(0, 2, 3), "nobody is short");
-        assert!(!are_too_many(1, 1, 5));
-        assert!(are_too_many(1, 2, 5));
+    fn unreachable_voters_count_once_another_is_low() {
+        assert!(is_quorum_at_risk(1, 1, 3));
+        assert!(!is_quorum_at_risk(0, 2, 3), "nobody is short");
+        assert!(!is_quorum_at_risk(1, 1, 5));
+        assert!(is_quorum_at_risk(1, 2, 5));
     }
 
     #[test]
-    fn a_leader_has_successors_only_if_a_majority_has_space() {
+    fn successors_require_majority_with_space() {
         for (free, expected) in [
             (&[Some(900), Some(900)][..], &[1, 2][..]),
             (&[Some(900), Some(900), Some(0), Some(900)], &[1, 2, 4]),
@@ -223,10 +224,10 @@ mod tests {
     }
 
     #[test]
-    fn writes_stop_below_the_reserve_and_go_on_a_little_above_it() {
-        assert!(!is_short(false, 800, 800));
-        assert!(is_short(false, 799, 800));
-        assert!(is_short(true, 899, 800));
-        assert!(!is_short(true, 900, 800));
+    fn writes_stop_below_reserve_and_resume_with_margin() {
+        assert!(!is_below_reserve(false, 800, 800));
+        assert!(is_below_reserve(false, 799, 800));
+        assert!(is_below_reserve(true, 899, 800));
+        assert!(!is_below_reserve(true, 900, 800));
     }
 }

@@ -1,6 +1,6 @@
 //! Writes on their way from a follower to the leader: one stream a leader, many writes a frame, answers as they come.
 
-mod lane;
+mod leader_stream;
 pub(crate) mod request;
 pub(crate) mod serve;
 
@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use self::request::Forwarded;
+use self::request::ForwardedWrite;
 use super::peers::Peers;
 
 /// The documented limits of a write.
@@ -29,21 +29,21 @@ pub(crate) fn timeouts() -> Timeouts {
 }
 
 /// One write that waits to be sent.
-struct Job {
-    write: Forwarded,
-    answer: oneshot::Sender<WriteAttempt>,
+struct QueuedWrite {
+    write: ForwardedWrite,
+    responder: oneshot::Sender<WriteAttempt>,
     /// Set by whoever comes first: the stream that sends it, or the writer that takes it back.
-    is_taken: Arc<AtomicBool>,
+    is_claimed: Arc<AtomicBool>,
 }
 
 /// The stream to each leader there was, by its id and address.
-type Lanes = HashMap<(NodeId, String), mpsc::Sender<Job>>;
+type LeaderQueues = HashMap<(NodeId, String), mpsc::Sender<QueuedWrite>>;
 
 /// Sends writes to whoever leads. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
     peers: Peers,
-    lanes: Arc<Mutex<Lanes>>,
+    queues: Arc<Mutex<LeaderQueues>>,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
@@ -53,7 +53,7 @@ impl Forwarder {
     pub fn new(peers: Peers, tasks: TaskTracker, stop: CancellationToken) -> Self {
         Self {
             peers,
-            lanes: Arc::default(),
+            queues: Arc::default(),
             tasks,
             stop,
         }
@@ -64,43 +64,43 @@ impl Forwarder {
         &self,
         id: NodeId,
         member: &Member,
-        write: Forwarded,
+        write: ForwardedWrite,
         is_replaced: impl Fn() -> bool,
     ) -> WriteAttempt {
-        let Some(lane) = self.lane(id, member) else {
+        let Some(queue) = self.queue_for(id, member) else {
             return WriteAttempt::NotLeader;
         };
-        let (answer, mut wait) = oneshot::channel();
-        let is_taken = Arc::<AtomicBool>::default();
-        let job = Job {
+        let (responder, mut receiver) = oneshot::channel();
+        let is_claimed = Arc::<AtomicBool>::default();
+        let queued = QueuedWrite {
             write,
-            answer,
-            is_taken: Arc::clone(&is_taken),
+            responder,
+            is_claimed: Arc::clone(&is_claimed),
         };
-        if lane.send(job).await.is_err() {
+        if queue.send(queued).await.is_err() {
             return WriteAttempt::NotLeader;
         }
         let mut forwarding = ForwardWait::new(timeouts());
         loop {
-            if let Ok(answer) = tokio::time::timeout(FORWARD_GRACE, &mut wait).await {
-                return answer.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
+            if let Ok(responder) = tokio::time::timeout(FORWARD_GRACE, &mut receiver).await {
+                return responder.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
             }
-            if let Some(attempt) = forwarding.tick(is_replaced(), || !is_taken.swap(true, Ordering::Relaxed)) {
+            if let Some(attempt) = forwarding.tick(is_replaced(), || !is_claimed.swap(true, Ordering::Relaxed)) {
                 return attempt;
             }
         }
     }
 
-    fn lane(&self, id: NodeId, member: &Member) -> Option<mpsc::Sender<Job>> {
-        let mut lanes = self.lanes.lock();
+    fn queue_for(&self, id: NodeId, member: &Member) -> Option<mpsc::Sender<QueuedWrite>> {
+        let mut queues = self.queues.lock();
         let key = (id, member.address.clone());
-        if let Some(lane) = lanes.get(&key) {
-            return Some(lane.clone());
+        if let Some(existing) = queues.get(&key) {
+            return Some(existing.clone());
         }
         let client = self.peers.member(id, member)?.forward;
-        let (jobs, queue) = mpsc::channel(limits::WRITES.value);
-        self.tasks.spawn(lane::run(client, queue, self.stop.clone()));
-        lanes.insert(key, jobs.clone());
-        Some(jobs)
+        let (sender, queue) = mpsc::channel(limits::WRITES.value);
+        self.tasks.spawn(leader_stream::run(client, queue, self.stop.clone()));
+        queues.insert(key, sender.clone());
+        Some(sender)
     }
 }

@@ -24,14 +24,14 @@ pub fn is_member(raft: &Raft, id: NodeId) -> bool {
 
 /// Follows in `leads` whether this node leads, until `stop`. A leader that is cut off from the others learns of its end
 /// late: what is done on the word of this must be harmless when done twice.
-pub async fn follow(raft: Raft, leads: watch::Sender<bool>, stop: CancellationToken) {
+pub async fn follow(raft: Raft, leading: watch::Sender<bool>, stop: CancellationToken) {
     let mut metrics = raft.server_metrics();
     loop {
-        let now = {
+        let is_leader = {
             let metrics = metrics.borrow_watched();
             metrics.current_leader == Some(metrics.id)
         };
-        leads.send_if_modified(|before| std::mem::replace(before, now) != now);
+        leading.send_if_modified(|before| std::mem::replace(before, is_leader) != is_leader);
         tokio::select! {
             changed = metrics.changed() => if changed.is_err() { return },
             () = stop.cancelled() => return,

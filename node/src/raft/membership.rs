@@ -8,7 +8,7 @@
 //! counts in no set of voters but those before its end, and a majority of those needs another member that knows of the end.
 
 pub(super) mod error;
-mod upkeep;
+mod reconcile;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,23 +31,24 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tonic::Status;
 
-pub use self::error::{Changed, MembershipError};
-use self::error::{from_status, refused};
+pub use self::error::{MembershipError, MembershipOutcome};
+use self::error::{from_raft_error, from_status};
 use super::Raft;
-use super::bootstrap::ask_who;
-use super::handover;
+use super::bootstrap::send_hello;
+use super::leader_transfer;
 use super::leadership::{is_member, leader};
 use super::peers::Peers;
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
+pub use crate::compat::raft_membership::*;
 
 /// How long one node waits for another that changes the membership.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-type View = plan::ObservedMembership<LogId>;
+type MembershipSnapshot = plan::ObservedMembership<LogId>;
 
 /// Changes the membership. Cheap to clone.
 #[derive(Clone)]
-pub struct Membership {
+pub struct MembershipManager {
     inner: Arc<Inner>,
 }
 
@@ -56,12 +57,12 @@ struct Inner {
     peers: Peers,
     state: StateReader,
     /// Two changes at once must not both look and change.
-    one_at_a_time: Mutex<()>,
+    change_lock: Mutex<()>,
     /// Nodes that were found where a member is silent and that cannot take its place.
-    refused: parking_lot::Mutex<BTreeSet<NodeId>>,
+    logged_blocked: parking_lot::Mutex<BTreeSet<NodeId>>,
 }
 
-impl Membership {
+impl MembershipManager {
     /// Of the cluster that `raft` takes part in.
     pub fn new(raft: Raft, peers: Peers, state: StateReader) -> Self {
         Self {
@@ -69,52 +70,52 @@ impl Membership {
                 raft,
                 peers,
                 state,
-                one_at_a_time: Mutex::new(()),
-                refused: parking_lot::Mutex::default(),
+                change_lock: Mutex::new(()),
+                logged_blocked: parking_lot::Mutex::default(),
             }),
         }
     }
 
     /// Does what `by` asks, on whichever node leads. May be asked again: a member that is there is answered as there, one
     /// that is gone is not found.
-    pub async fn change(&self, ask: &MembershipAsk, by: &Principal) -> Result<Changed, MembershipError> {
+    pub async fn change(&self, change: &MembershipAsk, by: &Principal) -> Result<MembershipOutcome, MembershipError> {
         let by = by.to_string();
         let began = Instant::now();
         loop {
-            let tried = match leader(&self.inner.raft) {
-                Some((id, _)) if id == *self.inner.raft.node_id() => self.change_here(ask, &by).await,
-                Some((id, member)) => self.change_there(id, &member, ask, &by).await,
+            let result = match leader(&self.inner.raft) {
+                Some((id, _)) if id == *self.inner.raft.node_id() => self.change_as_leader(change, &by).await,
+                Some((id, member)) => self.forward_change(id, &member, change, &by).await,
                 None => Err(MembershipError::NoLeader),
             };
-            match (tried, retry_after(began.elapsed(), limits::LEADER_WAIT.duration())) {
-                (Err(MembershipError::NoLeader), Some(pause)) => tokio::time::sleep(pause).await,
-                (tried, _) => return tried,
+            match (result, retry_after(began.elapsed(), limits::LEADER_WAIT.duration())) {
+                (Err(MembershipError::NoLeader), Some(delay)) => tokio::time::sleep(delay).await,
+                (result, _) => return result,
             }
         }
     }
 
-    async fn change_there(
+    async fn forward_change(
         &self,
         id: NodeId,
         member: &Member,
         ask: &MembershipAsk,
         by: &str,
-    ) -> Result<Changed, MembershipError> {
+    ) -> Result<MembershipOutcome, MembershipError> {
         let clients = self.inner.peers.member(id, member).ok_or(MembershipError::NoLeader)?;
         let mut control = clients.control;
         let request = MembershipRequest {
             ask: Some(ask.clone()),
             by: by.to_owned(),
         };
-        let answer = tokio::time::timeout(CALL_TIMEOUT, control.membership(Frame::of(&request))).await;
-        let answer = answer.map_err(|_| MembershipError::Unknown("the leader does not answer".to_owned()))?;
-        let response: Result<MembershipResponse, Status> = answer.and_then(|frame| frame.into_inner().read());
+        let result = tokio::time::timeout(CALL_TIMEOUT, control.membership(Frame::from_message(&request))).await;
+        let result = result.map_err(|_| MembershipError::Unknown("the leader does not answer".to_owned()))?;
+        let response: Result<MembershipResponse, Status> = result.and_then(|frame| frame.into_inner().read());
         response.map_err(|status| from_status(&status))?.read()
     }
 
     /// Does what `by` asks if this node leads.
-    pub async fn change_here(&self, ask: &MembershipAsk, by: &str) -> Result<Changed, MembershipError> {
-        let _turn = self.inner.one_at_a_time.lock().await;
+    pub async fn change_as_leader(&self, ask: &MembershipAsk, by: &str) -> Result<MembershipOutcome, MembershipError> {
+        let _guard = self.inner.change_lock.lock().await;
         let mut view = self.view().ok_or(MembershipError::NoLeader)?;
         if let MembershipAction::FinishJoint { voters } = view.next_action() {
             // What an earlier leader has begun is decided; only then is it clear who is a member.
@@ -130,33 +131,38 @@ impl Membership {
     }
 
     /// True if this node is a member: the others do not change the cluster, whatever certificates they still have.
-    pub fn knows(&self, id: NodeId) -> bool {
+    pub fn contains(&self, id: NodeId) -> bool {
         is_member(&self.inner.raft, id)
     }
 
-    async fn add(&self, view: &View, address: &str) -> Result<Changed, MembershipError> {
-        let found = self.who_is_at(view, address).await;
+    async fn add(&self, view: &MembershipSnapshot, address: &str) -> Result<MembershipOutcome, MembershipError> {
+        let found = self.probe_node(view, address).await;
         let found = found.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
         let id = found.node_id;
         match view.check_join(id, address, found.empty, limits::MEMBERS.value) {
             JoinDecision::Add => self.add_learner(view, id, address).await,
-            JoinDecision::Voter => Ok(Changed::Voter(id)),
-            JoinDecision::Learner => Ok(Changed::Learner(id)),
+            JoinDecision::Voter => Ok(MembershipOutcome::Voter(id)),
+            JoinDecision::Learner => Ok(MembershipOutcome::Learner(id)),
             JoinDecision::Refused(reason) => Err(MembershipError::Refused(reason)),
         }
     }
 
-    async fn add_learner(&self, view: &View, id: NodeId, address: &str) -> Result<Changed, MembershipError> {
+    async fn add_learner(
+        &self,
+        view: &MembershipSnapshot,
+        id: NodeId,
+        address: &str,
+    ) -> Result<MembershipOutcome, MembershipError> {
         tracing::info!(node = id, address, "a member joins as a learner");
         let member = Member {
             address: address.to_owned(),
         };
         self.submit(view, ChangeMembers::AddNodes([(id, member)].into()))
             .await?;
-        Ok(Changed::Learner(id))
+        Ok(MembershipOutcome::Learner(id))
     }
 
-    async fn remove(&self, view: &View, id: NodeId) -> Result<Changed, MembershipError> {
+    async fn remove(&self, view: &MembershipSnapshot, id: NodeId) -> Result<MembershipOutcome, MembershipError> {
         let change = match view.plan_removal(id) {
             RemovalPlan::NotFound => return Err(MembershipError::NotFound(id)),
             RemovalPlan::Learner => ChangeMembers::RemoveNodes([id].into()),
@@ -167,73 +173,73 @@ impl Membership {
             RemovalPlan::Leader(voters) => {
                 self.check_quorum(&voters).await?;
                 // It goes by the hand of its successor, so that writers wait for a message and not for an election.
-                self.give_away().await?;
+                self.transfer_to_best_voter().await?;
                 return Err(MembershipError::NoLeader);
             }
         };
         self.submit(view, change).await?;
-        Ok(Changed::Removed(id))
+        Ok(MembershipOutcome::Removed(id))
     }
 
-    async fn transfer(&self, view: &View, to: NodeId) -> Result<Changed, MembershipError> {
+    async fn transfer(&self, view: &MembershipSnapshot, to: NodeId) -> Result<MembershipOutcome, MembershipError> {
         if to == view.own {
-            return Ok(Changed::Leads(to));
+            return Ok(MembershipOutcome::Leads(to));
         }
         if to == 0 {
-            return self.give_away().await.map(Changed::Leads);
+            return self.transfer_to_best_voter().await.map(MembershipOutcome::Leads);
         }
         if !view.voters().contains(&to) {
             return Err(MembershipError::NotFound(to));
         }
         // Once offered, the leadership cannot be taken back: nothing is written until somebody has it.
-        if !handover::can_lead(&self.inner.raft, to) {
+        if !leader_transfer::can_lead(&self.inner.raft, to) {
             let detail = format!("node {to} does not answer, or lacks entries; the leadership stays");
             return Err(MembershipError::Refused(detail));
         }
-        match handover::hand_over_to(&self.inner.raft, to).await {
-            Some(led) if led == to => Ok(Changed::Leads(to)),
-            Some(led) => Err(MembershipError::Refused(format!("node {led} leads instead"))),
-            None => Err(not_taken()),
+        match leader_transfer::transfer_leadership_to(&self.inner.raft, to).await {
+            Some(new_leader) if new_leader == to => Ok(MembershipOutcome::Leads(to)),
+            Some(new_leader) => Err(MembershipError::Refused(format!("node {new_leader} leads instead"))),
+            None => Err(transfer_incomplete()),
         }
     }
 
-    async fn give_away(&self) -> Result<NodeId, MembershipError> {
-        let Some(successor) = handover::best_voter(&self.inner.raft, |_| true) else {
+    async fn transfer_to_best_voter(&self) -> Result<NodeId, MembershipError> {
+        let Some(successor) = leader_transfer::best_voter(&self.inner.raft, |_| true) else {
             let detail = "no other voter that answers could lead".to_owned();
             return Err(MembershipError::Refused(detail));
         };
-        let led = handover::hand_over_to(&self.inner.raft, successor).await;
-        led.ok_or_else(not_taken)
+        let new_leader = leader_transfer::transfer_leadership_to(&self.inner.raft, successor).await;
+        new_leader.ok_or_else(transfer_incomplete)
     }
 
     /// Refuses a change after which no majority of `voters` answers: it would never end. They are asked now, since what was
     /// heard of a node that has just died says nothing.
     async fn check_quorum(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
         let raft = &self.inner.raft;
-        let asked = Instant::now();
+        let sent_at = Instant::now();
         let stopped = |error: Fatal<TypeConfig>| MembershipError::Unknown(error.to_string());
         raft.trigger().heartbeat().await.map_err(stopped)?;
         let voters = voters.clone();
-        let majority = move |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, asked.elapsed());
-        let answered = raft
+        let majority = move |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, sent_at.elapsed());
+        let reached = raft
             .wait(Some(QUORUM_TIMEOUT))
             .metrics(majority, "a majority of the new voters")
             .await;
-        answered.map(drop).map_err(|_| {
+        reached.map(drop).map_err(|_| {
             let detail = "the change would lose quorum; start what is down, or remove that first";
             MembershipError::Refused(detail.to_owned())
         })
     }
 
     /// The node at `address`, where `empty` says whether its volume lets it join.
-    async fn who_is_at(&self, view: &View, address: &str) -> Result<HelloResponse, String> {
-        let found = ask_who(&self.inner.peers, address, Bytes::new()).await?;
+    async fn probe_node(&self, view: &MembershipSnapshot, address: &str) -> Result<HelloResponse, String> {
+        let found = send_hello(&self.inner.peers, address, Bytes::new()).await?;
         let needed = self.inner.state.cluster_version();
-        if found.understood() < needed {
+        if found.supported_version() < needed {
             return Err(format!(
                 "its binary supports cluster version {}, and the cluster is at {needed}; run the same version \
                  as the members",
-                found.understood()
+                found.supported_version()
             ));
         }
         let volume = VolumeInfo {
@@ -246,41 +252,45 @@ impl Membership {
     }
 
     /// The membership; none if this node does not lead.
-    fn view(&self) -> Option<View> {
+    fn view(&self) -> Option<MembershipSnapshot> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         plan::observe(&metrics, |member| member.address.clone())
     }
 
     /// Changes the membership, if it still is the one that was looked at.
-    async fn submit(&self, view: &View, change: ChangeMembers<NodeId, Member>) -> Result<(), MembershipError> {
+    async fn submit(
+        &self,
+        view: &MembershipSnapshot,
+        change: ChangeMembers<NodeId, Member>,
+    ) -> Result<(), MembershipError> {
         let change = self
             .inner
             .raft
             .change_membership_if(change, false, [plan::unchanged_precondition(view)]);
         match tokio::time::timeout(CHANGE_TIMEOUT, change).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(RaftError::APIError(error))) => Err(self.was_begun(view, refused(error))),
+            Ok(Err(RaftError::APIError(error))) => Err(self.classify_interrupted(view, from_raft_error(error))),
             Ok(Err(RaftError::Fatal(fatal))) => Err(MembershipError::Unknown(fatal.to_string())),
             Err(_) => Err(MembershipError::Unknown("no quorum confirmed it in time".to_owned())),
         }
     }
 
     /// A change has two steps: whoever loses the leadership between them has changed something.
-    fn was_begun(&self, view: &View, error: MembershipError) -> MembershipError {
-        let now = *self
+    fn classify_interrupted(&self, view: &MembershipSnapshot, error: MembershipError) -> MembershipError {
+        let current = *self
             .inner
             .raft
             .server_metrics()
             .borrow_watched()
             .membership_config
             .log_id();
-        if error == MembershipError::NoLeader && now != view.log_id {
+        if error == MembershipError::NoLeader && current != view.log_id {
             return MembershipError::Unknown("the leader changed during the operation".to_owned());
         }
         error
     }
 }
 
-fn not_taken() -> MembershipError {
+fn transfer_incomplete() -> MembershipError {
     MembershipError::Unknown("the leadership transfer has not completed yet".to_owned())
 }

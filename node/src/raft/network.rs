@@ -19,9 +19,10 @@ use openraft::raft::{SnapshotResponse, StreamAppendError, TransferLeaderResponse
 use tokio::sync::Notify;
 use tonic::{Status, Streaming};
 
-use super::call_error::CallError;
-use super::peers::{Health, MemberClients, Peers};
+use super::call_error::PeerCallError;
+use super::peers::{MemberClients, PeerHealth, Peers};
 use super::wire::{Frame, SnapshotFilesThere};
+pub use crate::compat::raft_network::*;
 
 /// A stream that owes an answer for two of these is given up.
 const IDLE_WINDOW: Duration = Duration::from_secs(3);
@@ -33,21 +34,21 @@ const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 type RpcError = RPCError<TypeConfig>;
 
 impl RaftNetworkFactory<TypeConfig> for Peers {
-    type Network = Peer;
+    type Network = PeerNetwork;
 
-    async fn new_client(&mut self, target: NodeId, node: &Member) -> Peer {
-        Peer {
+    async fn new_client(&mut self, target: NodeId, node: &Member) -> PeerNetwork {
+        PeerNetwork {
             clients: self.member(target, node),
             unreadable_snapshot: self.unreadable_snapshot(),
         }
     }
 
-    async fn new_heartbeat_client(&mut self, target: NodeId, node: &Member) -> Peer {
+    async fn new_heartbeat_client(&mut self, target: NodeId, node: &Member) -> PeerNetwork {
         let clients = self.member(target, node).map(|clients| MemberClients {
             append: clients.control.clone(),
             ..clients
         });
-        Peer {
+        PeerNetwork {
             clients,
             unreadable_snapshot: self.unreadable_snapshot(),
         }
@@ -55,20 +56,20 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 }
 
 /// One peer as openraft sees it.
-pub struct Peer {
+pub struct PeerNetwork {
     /// None when the member's address is unusable.
     clients: Option<MemberClients>,
     unreadable_snapshot: Arc<Notify>,
 }
 
-impl Peer {
-    fn clients(&mut self) -> Result<&mut MemberClients, CallError> {
-        let unusable = || CallError::NotConnected("the member's address is not usable".to_owned());
+impl PeerNetwork {
+    fn clients(&mut self) -> Result<&mut MemberClients, PeerCallError> {
+        let unusable = || PeerCallError::NotConnected("the member's address is not usable".to_owned());
         self.clients.as_mut().ok_or_else(unusable)
     }
 
     /// One vote or pre-vote. Unreachable is an error: to grant for a peer that was never asked would elect an island.
-    async fn ask_for_vote(
+    async fn request_vote(
         &mut self,
         request: VoteRequest,
         pre_vote: bool,
@@ -83,24 +84,24 @@ impl Peer {
                 client.vote(frame).await
             }
         };
-        let response = within(option.soft_ttl(), call).await?;
-        Ok(wire::decode_vote_response(response.into_inner().body).map_err(CallError::from)?)
+        let response = with_timeout(option.soft_ttl(), call).await?;
+        Ok(wire::decode_vote_response(response.into_inner().body).map_err(PeerCallError::from)?)
     }
 }
 
-impl RaftNetworkV2<TypeConfig> for Peer {
+impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     type SnapshotData = SnapshotDir;
 
     async fn append_entries(&mut self, request: AppendRequest, option: RPCOption) -> Result<AppendResponse, RpcError> {
         // Appends outside a stream are a stream of one.
         let single = futures::stream::once(std::future::ready(request));
-        let mut answers = self.stream_append(single, option).await?;
-        match answers.next().await {
+        let mut responses = self.stream_append(single, option).await?;
+        match responses.next().await {
             Some(Ok(Ok(_))) => Ok(AppendResponse::Success),
             Some(Ok(Err(StreamAppendError::Conflict(_)))) => Ok(AppendResponse::Conflict),
             Some(Ok(Err(StreamAppendError::HigherVote(vote)))) => Ok(AppendResponse::HigherVote(vote)),
             Some(Err(error)) => Err(error),
-            None => Err(CallError::Broken("the stream ended without an answer".to_owned()).into()),
+            None => Err(PeerCallError::Broken("the stream ended without an answer".to_owned()).into()),
         }
     }
 
@@ -114,24 +115,24 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     {
         Box::pin(async move {
             let MemberClients { append, health, .. } = self.clients()?;
-            let sent = Arc::new(Sent::to(Arc::clone(health)));
-            let noted = Arc::clone(&sent);
+            let progress = Arc::new(AppendProgress::new(Arc::clone(health)));
+            let tracker = Arc::clone(&progress);
             let outgoing = input.map(move |request| {
-                noted.note(&request);
+                tracker.record_request(&request);
                 Frame::new(wire::encode_append_request(&request))
             });
-            let incoming = within(SETUP_TIMEOUT, append.append(outgoing)).await;
-            let incoming = incoming.inspect_err(|error| health.failed(error))?.into_inner();
-            Ok(answers(incoming, sent))
+            let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing)).await;
+            let incoming = incoming.inspect_err(|error| health.record_failure(error))?.into_inner();
+            Ok(response_stream(incoming, progress))
         })
     }
 
     async fn vote(&mut self, request: VoteRequest, option: RPCOption) -> Result<VoteResponse, RpcError> {
-        self.ask_for_vote(request, false, option).await
+        self.request_vote(request, false, option).await
     }
 
     async fn pre_vote(&mut self, request: VoteRequest, option: RPCOption) -> Result<VoteResponse, RpcError> {
-        self.ask_for_vote(request, true, option).await
+        self.request_vote(request, true, option).await
     }
 
     async fn full_snapshot(
@@ -147,15 +148,15 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             ..
         } = self.clients()?;
         let offer = Frame::new(wire::encode_snapshot_manifest(snapshot.snapshot.manifest()));
-        let there = within(SETUP_TIMEOUT, client.offer_snapshot(offer)).await;
-        let there = there.inspect_err(|error| health.failed(error))?.into_inner();
-        let SnapshotFilesThere { numbers: there } = there.read().map_err(CallError::from)?;
-        let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, there);
+        let existing = with_timeout(SETUP_TIMEOUT, client.offer_snapshot(offer)).await;
+        let existing = existing.inspect_err(|error| health.record_failure(error))?.into_inner();
+        let SnapshotFilesThere { numbers: existing } = existing.read().map_err(PeerCallError::from)?;
+        let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, existing);
         let sending = client.snapshot(tokio_stream::wrappers::ReceiverStream::new(frames));
-        let answer = tokio::select! {
+        let result = tokio::select! {
             // A receiver whose disk hangs still answers keepalives.
-            answer = tokio::time::timeout(option.hard_ttl(), sending) => {
-                answer.map_err(|_| CallError::Broken("the snapshot was not taken in time".to_owned()))?
+            result = tokio::time::timeout(option.hard_ttl(), sending) => {
+                result.map_err(|_| PeerCallError::Broken("the snapshot was not taken in time".to_owned()))?
             }
             closed = cancel => return Err(StreamingError::Closed(closed)),
         };
@@ -163,10 +164,10 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         if let Ok(Err(error)) = reading.await {
             tracing::error!(%error, "the snapshot of this node cannot be read");
             self.unreadable_snapshot.notify_waiters();
-            return Err(CallError::Broken(format!("the snapshot cannot be read: {error}")).into());
+            return Err(PeerCallError::Broken(format!("the snapshot cannot be read: {error}")).into());
         }
-        let response = answer.map_err(CallError::from)?;
-        let vote = wire::decode_vote(response.into_inner().body).map_err(CallError::from)?;
+        let response = result.map_err(PeerCallError::from)?;
+        let vote = wire::decode_vote(response.into_inner().body).map_err(PeerCallError::from)?;
         Ok(SnapshotResponse::new(vote))
     }
 
@@ -177,86 +178,93 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
         let client = &mut self.clients()?.control;
         let frame = Frame::new(wire::encode_transfer_request(&request));
-        within(option.soft_ttl(), client.transfer_leader(frame)).await?;
+        with_timeout(option.soft_ttl(), client.transfer_leader(frame)).await?;
         Ok(Ok(()))
     }
 }
 
 /// What a stream of appends has sent, and what came of it. Each stream is of one term of one leader.
-struct Sent {
-    health: Arc<Health>,
+struct AppendProgress {
+    health: Arc<PeerHealth>,
     /// Appends that are not answered yet.
-    owed: AtomicUsize,
+    outstanding: AtomicUsize,
     /// Index up to which the leader has said that the log is committed.
     committed: AtomicU64,
     /// Index up to which the peer has the leader's log.
     matched: AtomicU64,
 }
 
-impl Sent {
-    fn to(health: Arc<Health>) -> Self {
+impl AppendProgress {
+    fn new(health: Arc<PeerHealth>) -> Self {
         Self {
             health,
-            owed: AtomicUsize::new(0),
+            outstanding: AtomicUsize::new(0),
             committed: AtomicU64::new(0),
             matched: AtomicU64::new(0),
         }
     }
 
-    fn note(&self, request: &AppendRequest) {
-        self.owed.fetch_add(1, Ordering::Relaxed);
+    fn record_request(&self, request: &AppendRequest) {
+        self.outstanding.fetch_add(1, Ordering::Relaxed);
         let committed = request.leader_commit.map_or(0, |log_id| log_id.index);
         self.committed.fetch_max(committed, Ordering::Relaxed);
-        self.keep();
+        self.publish_acked_index();
     }
 
-    fn answered(&self, answer: &Result<AppendResult, CallError>) {
-        self.owed.fetch_sub(1, Ordering::Relaxed);
-        match answer {
-            Ok(answer) => {
-                let matched = answer.as_ref().ok().copied().flatten();
+    fn record_response(&self, response: &Result<AppendResult, PeerCallError>) {
+        self.outstanding.fetch_sub(1, Ordering::Relaxed);
+        match response {
+            Ok(response) => {
+                let matched = response.as_ref().ok().copied().flatten();
                 let matched = matched.map_or(0, |log_id| log_id.index);
                 self.matched.fetch_max(matched, Ordering::Relaxed);
-                self.keep();
-                self.health.answered();
+                self.publish_acked_index();
+                self.health.record_success();
             }
-            Err(error) => self.health.failed(error),
+            Err(error) => self.health.record_failure(error),
         }
     }
 
-    fn keep(&self) {
+    fn publish_acked_index(&self) {
         let matched = self.matched.load(Ordering::Relaxed);
-        self.health.keeps(matched.min(self.committed.load(Ordering::Relaxed)));
+        self.health
+            .record_acked(matched.min(self.committed.load(Ordering::Relaxed)));
     }
 }
 
 /// The answers in order, until the first error. While answers are owed and none comes, the stream is given up.
-fn answers<'s>(incoming: Streaming<Frame>, sent: Arc<Sent>) -> BoxStream<'s, Result<AppendResult, RpcError>> {
+fn response_stream<'s>(
+    incoming: Streaming<Frame>,
+    progress: Arc<AppendProgress>,
+) -> BoxStream<'s, Result<AppendResult, RpcError>> {
     let stream = futures::stream::unfold(Some(incoming), move |state| {
-        let sent = Arc::clone(&sent);
+        let progress = Arc::clone(&progress);
         async move {
             let mut incoming = state?;
-            let answer = match next_frame(&mut incoming, &sent.owed).await? {
-                Ok(frame) => wire::decode_append_result(frame.body).map_err(CallError::from),
+            let response = match next_frame(&mut incoming, &progress.outstanding).await? {
+                Ok(frame) => wire::decode_append_result(frame.body).map_err(PeerCallError::from),
                 Err(error) => Err(error),
             };
-            sent.answered(&answer);
-            let go_on = matches!(answer, Ok(Ok(_)));
-            Some((answer.map_err(RpcError::from), go_on.then_some(incoming)))
+            progress.record_response(&response);
+            let should_continue = matches!(response, Ok(Ok(_)));
+            Some((response.map_err(RpcError::from), should_continue.then_some(incoming)))
         }
     });
     Box::pin(stream)
 }
 
-async fn next_frame(incoming: &mut Streaming<Frame>, owed: &AtomicUsize) -> Option<Result<Frame, CallError>> {
+async fn next_frame(
+    incoming: &mut Streaming<Frame>,
+    outstanding: &AtomicUsize,
+) -> Option<Result<Frame, PeerCallError>> {
     let mut silent_windows = 0;
     loop {
         match tokio::time::timeout(IDLE_WINDOW, incoming.next()).await {
-            Ok(next) => return next.map(|frame| frame.map_err(CallError::from)),
-            Err(_) if owed.load(Ordering::Relaxed) == 0 => silent_windows = 0,
+            Ok(next) => return next.map(|frame| frame.map_err(PeerCallError::from)),
+            Err(_) if outstanding.load(Ordering::Relaxed) == 0 => silent_windows = 0,
             // What is owed may have been sent at the end of the first window.
             Err(_) if silent_windows == 0 => silent_windows = 1,
-            Err(_) => return Some(Err(CallError::Broken("appends are not answered".to_owned()))),
+            Err(_) => return Some(Err(PeerCallError::Broken("appends are not answered".to_owned()))),
         }
     }
 }
@@ -267,7 +275,7 @@ type SnapshotFrames = tokio::sync::mpsc::Receiver<Frame>;
 fn snapshot_frames(
     vote: Vote,
     files: SnapshotDir,
-    there: Vec<u32>,
+    existing: Vec<u32>,
 ) -> (SnapshotFrames, tokio::task::JoinHandle<Result<(), std::io::Error>>) {
     let (sender, receiver) = tokio::sync::mpsc::channel(4);
     let reading = tokio::task::spawn_blocking(move || {
@@ -280,7 +288,7 @@ fn snapshot_frames(
                 return Ok(());
             }
         }
-        for chunk in files.chunks(SNAPSHOT_CHUNK_BYTES, &there) {
+        for chunk in files.chunks(SNAPSHOT_CHUNK_BYTES, &existing) {
             let frame = Frame::new(wire::encode_snapshot_chunk(&chunk?));
             // The receiver is gone when the peer has refused, or the sending was cancelled.
             if sender.blocking_send(frame).is_err() {
@@ -292,10 +300,13 @@ fn snapshot_frames(
     (receiver, reading)
 }
 
-async fn within<T>(limit: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, CallError> {
+async fn with_timeout<T>(limit: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, PeerCallError> {
     match tokio::time::timeout(limit, call).await {
-        Ok(answer) => answer.map_err(CallError::from),
-        Err(_) => Err(CallError::Broken(format!("no answer within {} ms", limit.as_millis()))),
+        Ok(result) => result.map_err(PeerCallError::from),
+        Err(_) => Err(PeerCallError::Broken(format!(
+            "no answer within {} ms",
+            limit.as_millis()
+        ))),
     }
 }
 

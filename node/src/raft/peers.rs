@@ -11,59 +11,60 @@ use tokio::sync::Notify;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
-use super::call_error::CallError;
+use super::call_error::PeerCallError;
 use super::channel::{Connector, PeerChannels};
 use super::service::peer_client::PeerClient;
-use super::wire::{CallHeaders, MAX_FRAME_BYTES, Speaker};
+use super::wire::{CallHeaders, LocalPeer, MAX_FRAME_BYTES};
+pub use crate::compat::raft_peers::*;
 
 /// A client for one connection to one peer.
-pub type Client = PeerClient<InterceptedService<Channel, CallHeaders>>;
+pub type PeerRpcClient = PeerClient<InterceptedService<Channel, CallHeaders>>;
 
 /// Every connection of this node to its peers. Cheap to clone.
 #[derive(Clone)]
 pub struct Peers {
-    speaker: Speaker,
+    local_node: LocalPeer,
     connector: Connector,
-    known: Arc<Mutex<HashMap<(NodeId, String), Known>>>,
+    entries: Arc<Mutex<HashMap<(NodeId, String), PeerEntry>>>,
     unreadable_snapshot: Arc<Notify>,
 }
 
 /// What is kept for one member.
 #[derive(Clone)]
-struct Known {
+struct PeerEntry {
     channels: PeerChannels,
-    health: Arc<Health>,
+    health: Arc<PeerHealth>,
 }
 
 /// The clients for one member, one a connection.
 #[derive(Clone)]
 pub struct MemberClients {
     /// Appends.
-    pub append: Client,
+    pub append: PeerRpcClient,
     /// Heartbeats, votes, read indexes, handover.
-    pub control: Client,
+    pub control: PeerRpcClient,
     /// Snapshots.
-    pub snapshot: Client,
+    pub snapshot: PeerRpcClient,
     /// Forwarded writes.
-    pub forward: Client,
+    pub forward: PeerRpcClient,
     /// Whether it answers.
-    pub health: Arc<Health>,
+    pub health: Arc<PeerHealth>,
 }
 
 impl Peers {
     /// No connection yet.
-    pub fn new(speaker: Speaker, connector: Connector) -> Self {
+    pub fn new(local_node: LocalPeer, connector: Connector) -> Self {
         Self {
-            speaker,
+            local_node,
             connector,
-            known: Arc::default(),
+            entries: Arc::default(),
             unreadable_snapshot: Arc::default(),
         }
     }
 
     /// Who this node is.
-    pub fn speaker(&self) -> &Speaker {
-        &self.speaker
+    pub fn local_node(&self) -> &LocalPeer {
+        &self.local_node
     }
 
     /// How connections are made.
@@ -78,8 +79,8 @@ impl Peers {
 
     /// Clients for `member`; none for an address that is no address.
     pub fn member(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
-        let Known { channels, health } = self.known(id, member)?;
-        let headers = CallHeaders::new(&self.speaker, id);
+        let PeerEntry { channels, health } = self.entry(id, member)?;
+        let headers = CallHeaders::new(&self.local_node, id);
         let client = |channel| {
             PeerClient::with_interceptor(channel, headers.clone())
                 .max_decoding_message_size(MAX_FRAME_BYTES)
@@ -95,25 +96,25 @@ impl Peers {
     }
 
     /// Index up to which `id` had the log when this node last led; 0 if it has not led since it was started.
-    pub fn kept_by(&self, id: NodeId) -> u64 {
-        let known = self.known.lock();
-        let healths = known.iter().filter(|((of, _), _)| *of == id);
-        let kept = healths.map(|(_, known)| known.health.kept.load(Ordering::Relaxed));
-        kept.max().unwrap_or(0)
+    pub fn acked_index(&self, id: NodeId) -> u64 {
+        let entries = self.entries.lock();
+        let matching = entries.iter().filter(|((peer, _), _)| *peer == id);
+        let acked = matching.map(|(_, entries)| entries.health.acked_index.load(Ordering::Relaxed));
+        acked.max().unwrap_or(0)
     }
 
-    fn known(&self, id: NodeId, member: &Member) -> Option<Known> {
-        let mut known = self.known.lock();
+    fn entry(&self, id: NodeId, member: &Member) -> Option<PeerEntry> {
+        let mut entries = self.entries.lock();
         let key = (id, member.address.clone());
-        if let Some(found) = known.get(&key) {
+        if let Some(found) = entries.get(&key) {
             return Some(found.clone());
         }
         match self.connector.channels(&member.address) {
             Ok(channels) => {
-                let health = Arc::new(Health::new(id, &member.address));
-                let made = Known { channels, health };
-                known.insert(key, made.clone());
-                Some(made)
+                let health = Arc::new(PeerHealth::new(id, &member.address));
+                let entry = PeerEntry { channels, health };
+                entries.insert(key, entry.clone());
+                Some(entry)
             }
             Err(error) => {
                 tracing::error!(peer = id, address = member.address, %error, "the address of a member is not usable");
@@ -125,27 +126,27 @@ impl Peers {
 
 /// Whether a peer answers, logged when that changes, not for every heartbeat; and what it is known to have.
 #[derive(Debug)]
-pub struct Health {
+pub struct PeerHealth {
     node_id: NodeId,
     address: String,
     /// Kind of the last failure, 0 while it answers.
     failing: AtomicU8,
     /// Index of the last committed entry that it is known to have.
-    kept: AtomicU64,
+    acked_index: AtomicU64,
 }
 
-impl Health {
+impl PeerHealth {
     fn new(node_id: NodeId, address: &str) -> Self {
         Self {
             node_id,
             address: address.to_owned(),
             failing: AtomicU8::new(0),
-            kept: AtomicU64::new(0),
+            acked_index: AtomicU64::new(0),
         }
     }
 
     /// The peer has answered.
-    pub fn answered(&self) {
+    pub fn record_success(&self) {
         // It mostly did before: a load alone does not take the cache line from other threads.
         if self.failing.load(Ordering::Relaxed) != 0 && self.failing.swap(0, Ordering::Relaxed) != 0 {
             tracing::info!(peer = self.node_id, address = self.address, "a peer answers again");
@@ -153,12 +154,12 @@ impl Health {
     }
 
     /// The peer has the log up to the committed entry `index`. What is not committed may be cut off again.
-    pub fn keeps(&self, index: u64) {
-        self.kept.fetch_max(index, Ordering::Relaxed);
+    pub fn record_acked(&self, index: u64) {
+        self.acked_index.fetch_max(index, Ordering::Relaxed);
     }
 
     /// The peer has not answered.
-    pub fn failed(&self, error: &CallError) {
+    pub fn record_failure(&self, error: &PeerCallError) {
         let kind = error.kind();
         if self.failing.swap(kind, Ordering::Relaxed) != kind {
             tracing::warn!(peer = self.node_id, address = self.address, %error, "a peer does not answer");

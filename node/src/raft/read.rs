@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+pub use crate::compat::raft_read::*;
 use crate::raft::Raft;
 use crate::raft::freshness::Freshness;
 use crate::raft::peers::Peers;
@@ -56,16 +57,16 @@ fn too_stale(age: Option<&Duration>, max_age: &Duration) -> String {
 
 /// What a read saw.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct ReadPoint {
     /// At least everything up to this log index.
     pub index: u64,
     /// Time since the state here was last known to be all that was committed; none when no leader was heard yet.
     pub age: Option<Duration>,
 }
 
-impl Seen {
+impl ReadPoint {
     /// Refuses what is older than `max_age`.
-    pub fn at_most(self, max_age: Option<Duration>) -> Result<Self, ReadError> {
+    pub fn check_max_age(self, max_age: Option<Duration>) -> Result<Self, ReadError> {
         match max_age {
             Some(max_age) if self.age.is_none_or(|age| age > max_age) => {
                 Err(ReadError::TooStale { age: self.age, max_age })
@@ -81,7 +82,7 @@ pub struct Reader {
     raft: Raft,
     state: StateReader,
     freshness: Freshness,
-    questions: mpsc::Sender<oneshot::Sender<Option<u64>>>,
+    read_index_requests: mpsc::Sender<oneshot::Sender<Option<u64>>>,
 }
 
 impl Reader {
@@ -93,46 +94,49 @@ impl Reader {
         peers: Peers,
         stop: CancellationToken,
     ) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (questions, asked) = mpsc::channel(limits::REQUESTS.value);
-        let task = answer_questions(raft.clone(), peers, asked, stop);
+        let (read_index_requests, receiver) = mpsc::channel(limits::REQUESTS.value);
+        let task = serve_read_indexes(raft.clone(), peers, receiver, stop);
         let reader = Self {
             raft,
             state,
             freshness,
-            questions,
+            read_index_requests,
         };
         (reader, task)
     }
 
-    /// The local state. Call [`Self::prepare`] first.
+    /// The local state. Call [`Self::wait_for`] first.
     pub fn state(&self) -> &StateReader {
         &self.state
     }
 
     /// Waits until the local state is as fresh as asked; what is read from it afterwards is.
-    pub async fn prepare(&self, consistency: Consistency) -> Result<Seen, ReadError> {
+    pub async fn wait_for(&self, consistency: Consistency) -> Result<ReadPoint, ReadError> {
         match consistency {
-            Consistency::Stale => Ok(self.seen()),
+            Consistency::Stale => Ok(self.read_point()),
             Consistency::AtLeast(index) => {
-                self.applied(index).await?;
+                self.wait_until_applied(index).await?;
                 if self.state.cluster().is_some_and(|cluster| cluster.has_lost(index)) {
                     return Err(ReadError::Lost { index });
                 }
-                Ok(self.seen())
+                Ok(self.read_point())
             }
             Consistency::Linearizable => {
                 // Stale reads carry no room for this.
                 let index = Box::pin(self.read_index()).await?;
-                self.applied(index).await?;
+                self.wait_until_applied(index).await?;
                 let age = Some(Duration::ZERO);
-                Ok(Seen { age, ..self.seen() })
+                Ok(ReadPoint {
+                    age,
+                    ..self.read_point()
+                })
             }
         }
     }
 
     /// Time since the local state was last known to be all that was committed; none when no leader was heard yet.
     pub fn state_age(&self) -> Option<Duration> {
-        self.seen().age
+        self.read_point().age
     }
 
     /// Index up to which the log is committed, as far as this node has been told, by a leader or as one.
@@ -145,9 +149,9 @@ impl Reader {
         known.max(self.freshness.committed())
     }
 
-    fn seen(&self) -> Seen {
+    fn read_point(&self) -> ReadPoint {
         let index = self.state.applied().map_or(0, |position| position.index);
-        Seen {
+        ReadPoint {
             index,
             age: self.age(index),
         }
@@ -157,8 +161,8 @@ impl Reader {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         // Until it has applied an entry of its own term, a new leader may lack what an earlier one has acknowledged.
-        let has_everything = self.state.applied().is_some_and(|at| at.term == metrics.current_term);
-        if metrics.state.is_leader() && has_everything {
+        let is_caught_up = self.state.applied().is_some_and(|at| at.term == metrics.current_term);
+        if metrics.state.is_leader() && is_caught_up {
             // Who votes alone waits for nobody's word.
             let is_alone = metrics.membership_config.voter_ids().count() == 1;
             let acked = metrics.last_quorum_acked.map(|acked| acked.elapsed());
@@ -172,22 +176,22 @@ impl Reader {
     async fn read_index(&self) -> Result<u64, ReadError> {
         let began = Instant::now();
         loop {
-            if let Some(index) = self.ask_leader().await {
+            if let Some(index) = self.request_read_index().await {
                 return Ok(index);
             }
-            let pause = retry_after(began.elapsed(), limits::LEADER_WAIT.duration()).ok_or(ReadError::NoLeader)?;
-            await_change::<TypeConfig>(self.raft.server_metrics(), pause).await;
+            let delay = retry_after(began.elapsed(), limits::LEADER_WAIT.duration()).ok_or(ReadError::NoLeader)?;
+            await_change::<TypeConfig>(self.raft.server_metrics(), delay).await;
         }
     }
 
-    async fn ask_leader(&self) -> Option<u64> {
-        let (answer, wait) = oneshot::channel();
-        self.questions.send(answer).await.ok()?;
-        wait.await.ok()?
+    async fn request_read_index(&self) -> Option<u64> {
+        let (responder, receiver) = oneshot::channel();
+        self.read_index_requests.send(responder).await.ok()?;
+        receiver.await.ok()?
     }
 
     /// Waits until `index` is applied here.
-    async fn applied(&self, index: u64) -> Result<(), ReadError> {
+    async fn wait_until_applied(&self, index: u64) -> Result<(), ReadError> {
         let reached = |position: &Option<confman_core::ids::LogPosition>| {
             can_serve(position.map(|position| position.index), index)
         };
@@ -204,7 +208,7 @@ impl Reader {
 }
 
 /// The leader's own read index, which a round of heartbeats confirms.
-async fn own_read_index(raft: &Raft) -> Option<u64> {
+async fn local_read_index(raft: &Raft) -> Option<u64> {
     let linearizer = timeout(INDEX_TIMEOUT, raft.get_read_linearizer(POLICY));
     let linearizer = linearizer.await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())
@@ -212,38 +216,38 @@ async fn own_read_index(raft: &Raft) -> Option<u64> {
 
 /// Asks the leader, which may be this node, once for everybody who waits. Whoever comes while the question is out waits for the
 /// next one, since an index from before their read began would not cover writes acknowledged in between.
-async fn answer_questions(
+async fn serve_read_indexes(
     raft: Raft,
     peers: Peers,
-    mut asked: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
+    mut requests: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
     stop: CancellationToken,
 ) {
     let mut waiting = Vec::new();
     loop {
         let count = tokio::select! {
-            count = asked.recv_many(&mut waiting, limits::REQUESTS.value) => count,
+            count = requests.recv_many(&mut waiting, limits::REQUESTS.value) => count,
             () = stop.cancelled() => return,
         };
         if count == 0 {
             return;
         }
-        let index = leaders_read_index(&raft, &peers).await;
-        for answer in waiting.drain(..) {
+        let index = fetch_read_index(&raft, &peers).await;
+        for responder in waiting.drain(..) {
             // Whoever is gone needs no answer.
-            let _ = answer.send(index);
+            let _ = responder.send(index);
         }
     }
 }
 
-async fn leaders_read_index(raft: &Raft, peers: &Peers) -> Option<u64> {
+async fn fetch_read_index(raft: &Raft, peers: &Peers) -> Option<u64> {
     let leader = Leader::for_read(&raft.server_metrics().borrow_watched());
     let mut clients = match leader {
-        Leader::Here => return own_read_index(raft).await,
+        Leader::Here => return local_read_index(raft).await,
         Leader::There(id, member) => peers.member(id, &member)?,
         Leader::Unknown => return None,
     };
-    let answer = timeout(INDEX_TIMEOUT, clients.control.read_index(Frame::default()));
-    let frame = answer.await.ok()?.ok()?.into_inner();
+    let response = timeout(INDEX_TIMEOUT, clients.control.read_index(Frame::default()));
+    let frame = response.await.ok()?.ok()?.into_inner();
     let log_id = confman_store::codec::wire::decode_log_id(frame.body).ok()?;
     Some(log_id.index)
 }
@@ -253,17 +257,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_of_unknown_age_is_too_old_for_any_bound() {
-        let seen = |age: Option<u64>| Seen {
+    fn unknown_age_exceeds_any_max_age() {
+        let read_point = |age: Option<u64>| ReadPoint {
             index: 1,
             age: age.map(Duration::from_millis),
         };
         let second = Some(Duration::from_secs(1));
-        assert_eq!(seen(None).at_most(None), Ok(seen(None)));
-        assert_eq!(seen(Some(1_000)).at_most(second), Ok(seen(Some(1_000))));
+        assert_eq!(read_point(None).check_max_age(None), Ok(read_point(None)));
+        assert_eq!(
+            read_point(Some(1_000)).check_max_age(second),
+            Ok(read_point(Some(1_000)))
+        );
         for age in [None, Some(1_001)] {
-            let refused = seen(age).at_most(second).expect_err("too old");
-            assert!(refused.to_string().contains("1000 ms"), "{refused}");
+            let error = read_point(age).check_max_age(second).expect_err("too old");
+            assert!(error.to_string().contains("1000 ms"), "{error}");
         }
     }
 }

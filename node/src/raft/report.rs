@@ -14,7 +14,7 @@ use tokio::time::{MissedTickBehavior, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
-use super::disk_space::Room;
+use super::disk_space::DiskSpace;
 use super::peers::Peers;
 use super::status::role_of;
 use super::wire::{Frame, MemberReport};
@@ -22,7 +22,7 @@ use crate::secrets::{Secrets, Voters};
 use crate::time::now;
 
 /// A member that does not answer for this long is shown without a report.
-const PATIENCE: Duration = Duration::from_secs(1);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a leader asks the others for their free space.
 const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -32,33 +32,33 @@ pub struct Reporter {
     raft: Raft,
     peers: Peers,
     stats: StoreStats,
-    room: Room,
+    disk_space: DiskSpace,
     secrets: Secrets,
 }
 
 impl Reporter {
     /// Of the node on the volume with this `room`, and with these `secrets`.
-    pub fn new(raft: Raft, peers: Peers, stats: StoreStats, room: Room, secrets: Secrets) -> Self {
+    pub fn new(raft: Raft, peers: Peers, stats: StoreStats, disk_space: DiskSpace, secrets: Secrets) -> Self {
         Self {
             raft,
             peers,
             stats,
-            room,
+            disk_space,
             secrets,
         }
     }
 
     /// What this node says of itself.
-    pub fn own(&self) -> MemberReport {
+    pub fn local_report(&self) -> MemberReport {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let checkpoint = self.stats.checkpoint();
         MemberReport {
-            checkpoint_index: checkpoint.as_ref().map_or(0, |noted| noted.index),
+            checkpoint_index: checkpoint.as_ref().map_or(0, |recorded| recorded.index),
             checkpoint_hash: checkpoint
                 .as_ref()
-                .map_or_else(Vec::new, |noted| noted.hash.as_bytes().to_vec()),
-            checkpoint_version: checkpoint.map_or_else(String::new, |noted| noted.version),
+                .map_or_else(Vec::new, |recorded| recorded.hash.as_bytes().to_vec()),
+            checkpoint_version: checkpoint.map_or_else(String::new, |recorded| recorded.version),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             cluster_version: SUPPORTED_CLUSTER_VERSION.into(),
             term: metrics.current_term,
@@ -67,8 +67,8 @@ impl Reporter {
             snapshot_index: metrics.snapshot.map_or(0, |log_id| log_id.index),
             log_bytes: self.stats.log_disk_bytes(),
             state_bytes: self.stats.state_disk_bytes(),
-            free_bytes: self.room.free_bytes(),
-            total_bytes: self.room.total_bytes(),
+            free_bytes: self.disk_space.free_bytes(),
+            total_bytes: self.disk_space.total_bytes(),
             sealing_keys: self.secrets.names(),
             time: now().as_millis(),
             node_id: metrics.id,
@@ -76,36 +76,36 @@ impl Reporter {
     }
 
     /// Up to which committed entry each voter has the log on its disk, as far as this leader knows, or an earlier one has told `state`.
-    pub fn kept(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
+    pub fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
         let applied = state.applied().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
-        let known = |id| {
+        let observed = |id| {
             if id == metrics.id {
                 applied.min(self.stats.durable_index())
             } else {
-                self.peers.kept_by(id)
+                self.peers.acked_index(id)
             }
         };
-        let kept = metrics
+        let acked = metrics
             .membership_config
             .voter_ids()
-            .map(|id| (id, known(id).max(state.durable_index_of(id))));
-        kept.filter(|(_, index)| *index > 0).collect()
+            .map(|id| (id, observed(id).max(state.durable_index_of(id))));
+        acked.filter(|(_, index)| *index > 0).collect()
     }
 
     /// Every member, with its report where it answers.
     pub async fn cluster(&self, cluster: &ClusterRecord) -> ClusterStatusView {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
-        let reports = membership.nodes().map(|(id, member)| self.of(*id, member));
+        let reports = membership.nodes().map(|(id, member)| self.fetch_report(*id, member));
         let reports = futures::future::join_all(reports).await;
         let committed_index = metrics.cluster_committed.map_or(0, |log_id| log_id.index);
         let member = |((id, member), report): ((&NodeId, &Member), Option<MemberReport>)| ClusterMemberView {
             node_id: id.to_string(),
             address: member.address.clone(),
             role: role_of(&metrics, *id),
-            report: report.map(|report| view(report, committed_index)),
+            report: report.map(|report| report_view(report, committed_index)),
         };
         ClusterStatusView {
             cluster_id: cluster.cluster_id.clone(),
@@ -123,22 +123,25 @@ impl Reporter {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = membership.voter_ids().filter(|id| id != self.raft.node_id());
         let members = voters.filter_map(|id| Some((id, membership.get_node(&id)?)));
-        futures::future::join_all(members.map(|(id, member)| self.of(id, member))).await
+        futures::future::join_all(members.map(|(id, member)| self.fetch_report(id, member))).await
     }
 
     /// What every member says of itself, this one and learners too; none of one that does not answer.
     pub async fn members(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
-        futures::future::join_all(membership.nodes().map(|(id, member)| self.of(*id, member))).await
+        futures::future::join_all(membership.nodes().map(|(id, member)| self.fetch_report(*id, member))).await
     }
 
-    async fn of(&self, id: NodeId, member: &Member) -> Option<MemberReport> {
+    async fn fetch_report(&self, id: NodeId, member: &Member) -> Option<MemberReport> {
         if id == *self.raft.node_id() {
-            return Some(self.own());
+            return Some(self.local_report());
         }
         let mut client = self.peers.member(id, member)?.control;
-        let answer = timeout(PATIENCE, client.report(Frame::default())).await.ok()?.ok()?;
-        answer.into_inner().read().ok()
+        let response = timeout(REPORT_TIMEOUT, client.report(Frame::default()))
+            .await
+            .ok()?
+            .ok()?;
+        response.into_inner().read().ok()
     }
 }
 
@@ -149,9 +152,9 @@ impl Voters for Reporter {
     }
 }
 
-impl Room {
+impl DiskSpace {
     /// Asks the other voters how full their volumes are, while this node leads, until `stop`.
-    pub async fn ask_others(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    pub async fn poll_voters(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(FREE_SPACE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
@@ -160,14 +163,14 @@ impl Room {
             } else {
                 Vec::new()
             };
-            self.note_others(&others);
+            self.record_voters(&others);
         }
     }
 }
 
-fn view(report: MemberReport, committed_index: u64) -> MemberReportView {
+fn report_view(report: MemberReport, committed_index: u64) -> MemberReportView {
     MemberReportView {
-        cluster_version: report.understood(),
+        cluster_version: report.supported_version(),
         version: report.version,
         term: report.term,
         last_log_index: report.last_log_index,

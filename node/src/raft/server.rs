@@ -1,6 +1,6 @@
 //! Server side of the peers' service: decodes, hands to openraft, encodes. Headers are checked before (see
 //! [`super::wire::CheckHeaders`]), certificates in the handshake (see [`crate::net::tls`]) and against the membership (see
-//! [`super::senders`]).
+//! [`super::peer_auth`]).
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -22,10 +22,10 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Raft;
-use super::forward::serve::{Leader, serve};
+use super::forward::serve::{ForwardHandler, serve};
 use super::freshness::Freshness;
-use super::membership::Membership;
-use super::memory::Ballot;
+use super::log_integrity::VoteGate;
+use super::membership::MembershipManager;
 use super::propose::Proposer;
 use super::report::Reporter;
 use super::service::peer_server::Peer;
@@ -52,9 +52,9 @@ pub struct PeerService {
     /// What this node says of itself.
     pub reporter: Reporter,
     /// Who is a member.
-    pub membership: Membership,
+    pub membership: MembershipManager,
     /// Whether this node votes.
-    pub ballot: Ballot,
+    pub ballot: VoteGate,
     /// Bytes of forwarded writes in flight, by the member that sent them.
     pub forwarded: Shares<NodeId>,
     /// Set when this node stops, once Raft has.
@@ -69,44 +69,44 @@ impl Peer for PeerService {
     type ForwardStream = Frames;
 
     async fn append(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
-        let heard: Arc<Mutex<VecDeque<Heard>>> = Arc::default();
+        let pending: Arc<Mutex<VecDeque<PendingAppend>>> = Arc::default();
         // A leader keeps its stream open for as long as it leads, and says nothing on it while nobody writes.
         let stopped = || self.stop.clone().cancelled_owned();
         let (reader, freshness) = (self.reader.clone(), self.freshness.clone());
         let requests =
-            decoded_appends(request.into_inner(), Arc::clone(&heard), freshness.clone()).take_until(stopped());
-        let answers = self.raft.stream_append(requests).map(move |answer| {
-            let message = heard.lock().pop_front();
-            let result = answer.map_err(|fatal| Status::unavailable(fatal.to_string()))?;
+            decoded_appends(request.into_inner(), Arc::clone(&pending), freshness.clone()).take_until(stopped());
+        let responses = self.raft.stream_append(requests).map(move |response| {
+            let message = pending.lock().pop_front();
+            let result = response.map_err(|fatal| Status::unavailable(fatal.to_string()))?;
             if let (Ok(_), Some(message)) = (&result, message) {
-                freshness.heard(message.commit, message.at, applied_index(&reader));
+                freshness.record_accepted(message.commit, message.received_at, applied_index(&reader));
             }
             Ok(Frame::new(wire::encode_append_result(&result)))
         });
         // A message that came while Raft stopped may never be answered.
-        Ok(Response::new(Box::pin(answers.take_until(stopped()))))
+        Ok(Response::new(Box::pin(responses.take_until(stopped()))))
     }
 
     async fn vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        self.check_ballot()?;
+        self.check_may_vote()?;
         let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
         let response = self.raft.vote(request).await.map_err(unavailable)?;
         Ok(Response::new(Frame::new(wire::encode_vote_response(&response))))
     }
 
     async fn pre_vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        self.check_ballot()?;
+        self.check_may_vote()?;
         let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
         let response = self.raft.pre_vote(request).await.map_err(unavailable)?;
         Ok(Response::new(Frame::new(wire::encode_vote_response(&response))))
     }
 
     async fn transfer_leader(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        self.check_ballot()?;
+        self.check_may_vote()?;
         let request = wire::decode_transfer_request(request.into_inner().body).map_err(undecodable)?;
         match self.raft.handle_transfer_leader(request).await.map_err(unavailable)? {
             Ok(()) => Ok(Response::new(Frame::default())),
-            Err(refused) => Err(Status::aborted(refused.to_string())),
+            Err(rejection) => Err(Status::aborted(rejection.to_string())),
         }
     }
 
@@ -117,33 +117,35 @@ impl Peer for PeerService {
             .zip(&manifest.files)
             .filter(|(number, _)| numbers.binary_search(number).is_err());
         let needed = missing.map(|(_, file)| file.length).fold(0, u64::saturating_add);
-        let free = self.reporter.own().free_bytes;
+        let free = self.reporter.local_report().free_bytes;
         // It would fill the volume to the last byte, at each try.
         if needed > free {
             return Err(Status::failed_precondition(format!(
                 "it needs {needed} bytes for the snapshot in addition to its old state, and {free} are free: give it a larger volume, or an empty one"
             )));
         }
-        Ok(Response::new(Frame::of(&SnapshotFilesThere { numbers })))
+        Ok(Response::new(Frame::from_message(&SnapshotFilesThere { numbers })))
     }
 
     async fn snapshot(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frame>, Status> {
         // It may be gigabytes. They are sent again when this node is back.
-        let taken = self.stop.run_until_cancelled(self.take_snapshot(request.into_inner()));
-        taken.await.unwrap_or_else(|| Err(stopping()))
+        let received = self
+            .stop
+            .run_until_cancelled(self.install_snapshot(request.into_inner()));
+        received.await.unwrap_or_else(|| Err(stopping()))
     }
 
     async fn forward(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
         let from = sender(request.metadata()).ok_or_else(|| Status::invalid_argument("the sender is missing"))?;
-        let leader = Leader {
+        let handler = ForwardHandler {
             proposer: self.proposer.clone(),
             authenticator: Arc::clone(&self.authenticator),
             membership: self.membership.clone(),
-            room: self.forwarded.clone(),
+            budget: self.forwarded.clone(),
             stop: self.stop.clone(),
         };
-        let answers = serve(leader, from, request.into_inner());
-        Ok(Response::new(Box::pin(answers)))
+        let responses = serve(handler, from, request.into_inner());
+        Ok(Response::new(Box::pin(responses)))
     }
 
     async fn read_index(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
@@ -158,25 +160,25 @@ impl Peer for PeerService {
 
     async fn membership(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         // A member that was removed still has its certificate.
-        if !sender(request.metadata()).is_some_and(|from| self.membership.knows(from)) {
+        if !sender(request.metadata()).is_some_and(|from| self.membership.contains(from)) {
             return Err(Status::permission_denied("only members change the cluster"));
         }
         let request: MembershipRequest = request.into_inner().read()?;
-        let ask = request
+        let change = request
             .ask
             .ok_or_else(|| Status::invalid_argument("nothing that this node knows is asked"))?;
-        let changed = self.membership.change_here(&ask, &request.by).await?;
-        Ok(Response::new(Frame::of(&MembershipResponse::of(changed))))
+        let outcome = self.membership.change_as_leader(&change, &request.by).await?;
+        Ok(Response::new(Frame::from_message(&MembershipResponse::of(outcome))))
     }
 
     async fn report(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        Ok(Response::new(Frame::of(&self.reporter.own())))
+        Ok(Response::new(Frame::from_message(&self.reporter.local_report())))
     }
 }
 
 impl PeerService {
     /// Receives a snapshot and installs it.
-    async fn take_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
+    async fn install_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
         let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(undecodable)?;
         if let Some(higher) = self.higher_vote(&vote) {
             return Ok(Response::new(Frame::new(wire::encode_vote(&higher))));
@@ -184,14 +186,14 @@ impl PeerService {
         let manifest = wire::decode_snapshot_manifest(next_body(&mut frames).await?).map_err(undecodable)?;
         let meta = manifest.meta.clone();
         tracing::info!(snapshot = %meta, "receiving a snapshot");
-        let files = receive(&self.inbox, manifest, frames).await?;
+        let files = receive_snapshot_files(&self.inbox, manifest, frames).await?;
         let snapshot = Snapshot { meta, snapshot: files };
         let response: SnapshotResponse<_> = install(&self.raft, vote, snapshot).await.map_err(unavailable)?;
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
     }
 
     /// Who may have forgotten something elects nobody.
-    fn check_ballot(&self) -> Result<(), Status> {
+    fn check_may_vote(&self) -> Result<(), Status> {
         if self.ballot.is_open() {
             return Ok(());
         }
@@ -208,28 +210,28 @@ impl PeerService {
 }
 
 /// A leader's message that waits for its acceptance.
-struct Heard {
+struct PendingAppend {
     commit: u64,
-    at: Instant,
+    received_at: Instant,
 }
 
 /// The requests, until the stream ends or one cannot be decoded: what follows a gap must not be appended. `freshness` is
 /// told how far the log is committed.
 fn decoded_appends(
     frames: Streaming<Frame>,
-    heard: Arc<Mutex<VecDeque<Heard>>>,
+    pending: Arc<Mutex<VecDeque<PendingAppend>>>,
     freshness: Freshness,
 ) -> impl Stream<Item = AppendRequest> + Send + 'static {
     futures::stream::unfold(frames, move |mut frames| {
-        let (heard, freshness) = (Arc::clone(&heard), freshness.clone());
+        let (pending, freshness) = (Arc::clone(&pending), freshness.clone());
         async move {
             let frame = frames.next().await?.ok()?;
             match wire::decode_append_request(frame.body) {
                 Ok(request) => {
                     let commit = request.leader_commit.as_ref().map_or(0, |log_id| log_id.index);
-                    freshness.told(commit);
-                    let at = Instant::now();
-                    heard.lock().push_back(Heard { commit, at });
+                    freshness.record_commit(commit);
+                    let received_at = Instant::now();
+                    pending.lock().push_back(PendingAppend { commit, received_at });
                     Some((request, frames))
                 }
                 Err(error) => {
@@ -241,7 +243,7 @@ fn decoded_appends(
     })
 }
 
-async fn receive(
+async fn receive_snapshot_files(
     inbox: &SnapshotInbox,
     manifest: SnapshotManifest,
     mut frames: Streaming<Frame>,
@@ -250,12 +252,12 @@ async fn receive(
     let mut receiver = blocking(move || inbox.begin(manifest)).await?;
     while let Some(frame) = frames.next().await {
         let chunk = wire::decode_snapshot_chunk(frame?.body).map_err(undecodable)?;
-        receiver = blocking(move || write(receiver, &chunk)).await?;
+        receiver = blocking(move || write_chunk(receiver, &chunk)).await?;
     }
     blocking(move || receiver.finish()).await
 }
 
-fn write(
+fn write_chunk(
     mut receiver: SnapshotReceiver,
     chunk: &confman_store::SnapshotChunk,
 ) -> Result<SnapshotReceiver, confman_store::SnapshotError> {

@@ -15,7 +15,7 @@ use super::Raft;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// How many times the bytes between two snapshots stay in the log for those that lag.
-const KEPT_SPANS: usize = 4;
+const RETAINED_INTERVALS: usize = 4;
 
 /// When to take snapshots.
 #[derive(Clone, Copy, Debug)]
@@ -29,12 +29,13 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
     let mut ticks = tokio::time::interval(INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     // Asked for at this log index; not asked again before something was applied since.
-    let mut asked_at = None;
+    let mut triggered_at = None;
     // Where the last snapshots end, the newest last.
-    let mut taken = VecDeque::new();
+    let mut snapshot_ends = VecDeque::new();
     // Those of an earlier life are not known, and a node that is restarted often would never purge. At the start all of the log counts
     // as new.
-    let mut is_overgrown = stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * KEPT_SPANS as u64);
+    let mut is_oversized =
+        stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * RETAINED_INTERVALS as u64);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         let (applied, snapshot) = {
             let metrics = raft.metrics();
@@ -44,17 +45,17 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
                 metrics.snapshot.map(|last| last.index),
             )
         };
-        if let Some(end) = snapshot.filter(|end| taken.back() != Some(end)) {
-            taken.push_back(end);
+        if let Some(end) = snapshot.filter(|end| snapshot_ends.back() != Some(end)) {
+            snapshot_ends.push_back(end);
         }
-        let too_old = (is_overgrown || taken.len() > KEPT_SPANS)
-            .then(|| taken.pop_front())
+        let purge_up_to = (is_oversized || snapshot_ends.len() > RETAINED_INTERVALS)
+            .then(|| snapshot_ends.pop_front())
             .flatten();
-        is_overgrown &= too_old.is_none();
+        is_oversized &= purge_up_to.is_none();
         let bytes = stats.log_bytes_since_snapshot();
-        let is_due = bytes >= options.log_bytes && applied != asked_at;
-        let asked = async {
-            if let Some(index) = too_old {
+        let is_due = bytes >= options.log_bytes && applied != triggered_at;
+        let trigger = async {
+            if let Some(index) = purge_up_to {
                 raft.trigger().purge_log(index).await?;
             }
             if is_due {
@@ -63,12 +64,12 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
             }
             Ok::<_, Fatal<TypeConfig>>(())
         };
-        if let Err(error) = asked.await {
+        if let Err(error) = trigger.await {
             tracing::error!(%error, "a snapshot cannot be taken");
             return;
         }
         if is_due {
-            asked_at = applied;
+            triggered_at = applied;
         }
     }
 }

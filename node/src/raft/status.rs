@@ -11,23 +11,24 @@ use openraft::async_runtime::WatchReceiver as _;
 use openraft::{RaftMetrics, ServerState};
 
 use super::Raft;
+pub use crate::compat::raft_status::*;
 
 /// A node that is further behind is not ready: entries known to be committed and not applied here.
-const READY_LAG: u64 = 1000;
+const MAX_READY_LAG: u64 = 1000;
 
 /// A node that has found no leader for so long after its start serves what it has: reads must not end with the quorum.
-const ALONE: Duration = Duration::from_secs(15);
+const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
 
 /// A disk that has been at one write for longer does not merely take its time.
-const DISK_HANGS: Duration = Duration::from_secs(5);
+const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// A Raft that does not run yet does not answer.
-const PATIENCE: Duration = Duration::from_millis(500);
+const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The view of this node, with the cluster it is bootstrapped as; what its other parts know is left out.
 pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
     let term = raft.with_raft_state(|state| state.log_ids.last().map(|last| last.leader_id.term));
-    let last_log_term = tokio::time::timeout(PATIENCE, term)
+    let last_log_term = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term)
         .await
         .ok()
         .and_then(Result::ok)
@@ -82,7 +83,7 @@ pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRo
 }
 
 /// Why this node should not be sent reads `up` after its start; none if it may. Says nothing about a quorum.
-pub fn not_ready(raft: &Raft, initialised: bool, up: Duration) -> Option<&'static str> {
+pub fn not_ready_reason(raft: &Raft, initialised: bool, uptime: Duration) -> Option<&'static str> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     let member = metrics.membership_config.membership().get_node(&metrics.id).is_some();
@@ -94,9 +95,9 @@ pub fn not_ready(raft: &Raft, initialised: bool, up: Duration) -> Option<&'stati
         Some("the cluster is not initialised")
     } else if !member {
         Some("this node is not a member")
-    } else if metrics.current_leader.is_none() && up < ALONE {
+    } else if metrics.current_leader.is_none() && uptime < LEADERLESS_READY_DELAY {
         Some("no leader is known")
-    } else if committed.saturating_sub(applied) > READY_LAG {
+    } else if committed.saturating_sub(applied) > MAX_READY_LAG {
         Some("this node is far behind")
     } else {
         None
@@ -105,6 +106,6 @@ pub fn not_ready(raft: &Raft, initialised: bool, up: Duration) -> Option<&'stati
 
 /// True if the disk of this node hangs while those of others do not: it lacks what is `committed`, as far as any leader has told. A majority
 /// has all of that on disk, so this is never true of all nodes, nor of a majority, however slow their disks are.
-pub fn is_left_behind_by_its_disk(stats: &StoreStats, committed: u64) -> bool {
-    stats.current_write_duration() > DISK_HANGS && stats.durable_index() < committed
+pub fn is_lagging_on_stalled_disk(stats: &StoreStats, committed: u64) -> bool {
+    stats.current_write_duration() > DISK_STALL_THRESHOLD && stats.durable_index() < committed
 }

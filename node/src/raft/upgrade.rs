@@ -36,18 +36,18 @@ pub async fn run(
             supported = None;
             continue;
         };
-        let Some(common) = common(&reporter.members().await) else {
+        let Some(common) = common_version(&reporter.members().await) else {
             // Somebody is down, perhaps to be upgraded or to go back.
             continue;
         };
         let since = match supported {
-            Some((known, since)) if known == common => since,
+            Some((previous, since)) if previous == common => since,
             Some(_) | None => Instant::now(),
         };
         supported = Some((common, since));
         if common > version && since.elapsed() >= rollback_window {
             let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: common });
-            match proposer.propose_here(raise).await {
+            match proposer.propose_as_leader(raise).await {
                 Ok(_) => tracing::info!(
                     from = version,
                     to = common,
@@ -60,10 +60,10 @@ pub async fn run(
 }
 
 /// The highest version that every member supports; none if one does not answer.
-fn common(members: &[Option<MemberReport>]) -> Option<u16> {
+fn common_version(members: &[Option<MemberReport>]) -> Option<u16> {
     let supported = members
         .iter()
-        .map(|report| report.as_ref().map(MemberReport::understood));
+        .map(|report| report.as_ref().map(MemberReport::supported_version));
     supported.collect::<Option<Vec<_>>>()?.into_iter().min()
 }
 
@@ -72,20 +72,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_member_counts_and_one_that_is_silent_stops_the_upgrade() {
-        let of = |cluster_version| {
+    fn common_version_needs_every_member_to_respond() {
+        let with_version = |cluster_version| {
             Some(MemberReport {
                 cluster_version,
                 ..MemberReport::default()
             })
         };
-        assert_eq!(common(&[of(3), of(2), of(4)]), Some(2));
         assert_eq!(
-            common(&[of(3), of(0)]),
+            common_version(&[with_version(3), with_version(2), with_version(4)]),
+            Some(2)
+        );
+        assert_eq!(
+            common_version(&[with_version(3), with_version(0)]),
             Some(1),
             "a program that does not say it is of the first version"
         );
-        assert_eq!(common(&[of(3), None, of(3)]), None);
-        assert_eq!(common(&[]), None);
+        assert_eq!(common_version(&[with_version(3), None, with_version(3)]), None);
+        assert_eq!(common_version(&[]), None);
     }
 }

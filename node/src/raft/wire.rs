@@ -13,13 +13,14 @@ use confman_core::cluster::FIRST_VERSION;
 use confman_core::ids::Timestamp;
 use tonic::Status;
 
-pub use self::headers::{CallHeaders, CheckHeaders, PROTOCOL, Speaker, sender};
+pub use self::headers::{CallHeaders, CheckHeaders, LocalPeer, PROTOCOL, sender};
 pub use self::proto::membership_request::Ask as MembershipAsk;
 pub use self::proto::{
     ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame, HelloRequest, HelloResponse,
     MemberReport, MembershipRequest, MembershipResponse, MembershipState, SnapshotFilesThere,
 };
-use super::membership::error::{Changed, MembershipError};
+use super::membership::error::{MembershipError, MembershipOutcome};
+pub use crate::compat::raft_wire::*;
 
 /// Largest frame: an append of 1 MiB may carry one entry that is larger.
 pub const MAX_FRAME_BYTES: usize = 64 * 1024 * 1024;
@@ -31,7 +32,7 @@ impl Frame {
     }
 
     /// A frame with this message.
-    pub fn of(message: &impl prost::Message) -> Self {
+    pub fn from_message(message: &impl prost::Message) -> Self {
         Self::new(message.encode_to_vec().into())
     }
 
@@ -43,8 +44,8 @@ impl Frame {
 
 impl HelloResponse {
     /// Highest cluster version that its program supports.
-    pub fn understood(&self) -> u16 {
-        understood(self.cluster_version)
+    pub fn supported_version(&self) -> u16 {
+        supported_version(self.cluster_version)
     }
 }
 
@@ -55,24 +56,24 @@ impl MemberReport {
     }
 
     /// Highest cluster version that its program supports.
-    pub fn understood(&self) -> u16 {
-        understood(self.cluster_version)
+    pub fn supported_version(&self) -> u16 {
+        supported_version(self.cluster_version)
     }
 }
 
 /// A cluster version as a peer says it; one that says none supports the first.
-fn understood(said: u32) -> u16 {
-    u16::try_from(said).unwrap_or(u16::MAX).max(FIRST_VERSION)
+fn supported_version(reported: u32) -> u16 {
+    u16::try_from(reported).unwrap_or(u16::MAX).max(FIRST_VERSION)
 }
 
 impl MembershipResponse {
     /// The answer that says `changed`.
-    pub fn of(changed: Changed) -> Self {
+    pub fn of(changed: MembershipOutcome) -> Self {
         let (state, node_id) = match changed {
-            Changed::Learner(id) => (MembershipState::Learner, id),
-            Changed::Voter(id) => (MembershipState::Voter, id),
-            Changed::Removed(id) => (MembershipState::Removed, id),
-            Changed::Leads(id) => (MembershipState::Leads, id),
+            MembershipOutcome::Learner(id) => (MembershipState::Learner, id),
+            MembershipOutcome::Voter(id) => (MembershipState::Voter, id),
+            MembershipOutcome::Removed(id) => (MembershipState::Removed, id),
+            MembershipOutcome::Leads(id) => (MembershipState::Leads, id),
         };
         Self {
             node_id,
@@ -81,12 +82,12 @@ impl MembershipResponse {
     }
 
     /// What it says.
-    pub fn read(self) -> Result<Changed, MembershipError> {
+    pub fn read(self) -> Result<MembershipOutcome, MembershipError> {
         match self.state() {
-            MembershipState::Learner => Ok(Changed::Learner(self.node_id)),
-            MembershipState::Voter => Ok(Changed::Voter(self.node_id)),
-            MembershipState::Removed => Ok(Changed::Removed(self.node_id)),
-            MembershipState::Leads => Ok(Changed::Leads(self.node_id)),
+            MembershipState::Learner => Ok(MembershipOutcome::Learner(self.node_id)),
+            MembershipState::Voter => Ok(MembershipOutcome::Voter(self.node_id)),
+            MembershipState::Removed => Ok(MembershipOutcome::Removed(self.node_id)),
+            MembershipState::Leads => Ok(MembershipOutcome::Leads(self.node_id)),
             MembershipState::Unspecified => {
                 let detail = "the leader is newer than this node".to_owned();
                 Err(MembershipError::Unknown(detail))

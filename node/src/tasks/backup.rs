@@ -23,17 +23,18 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::destination::{Destination, DestinationError};
 pub use self::manifest::{BackupManifest, FileRecord};
+pub use crate::compat::tasks_backup::*;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
 /// How often the schedule is looked at.
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Pause after a backup that failed.
-const AFTER_FAILURE: Duration = Duration::from_mins(5);
+const RETRY_DELAY: Duration = Duration::from_mins(5);
 /// Where the log entries of a backup are.
-const LOG: &str = "log";
+const LOG_FILE: &str = "log";
 /// Where the snapshot of a backup is.
-const SNAPSHOT: &str = "snapshot";
+const SNAPSHOT_DIR: &str = "snapshot";
 
 /// Where backups go, and when.
 #[derive(Clone, Debug)]
@@ -50,7 +51,7 @@ pub struct BackupOptions {
 
 /// Why no backup was taken.
 #[derive(Debug, thiserror::Error)]
-pub enum TakeError {
+pub enum TakeBackupError {
     /// There is no destination.
     #[error("this node was started without --backup-url, so it has no backup destination")]
     NoDestination,
@@ -90,7 +91,7 @@ struct Inner {
     node_id: u64,
     metrics: Metrics,
     status: parking_lot::Mutex<BackupStatus>,
-    one_at_a_time: Mutex<()>,
+    run_lock: Mutex<()>,
 }
 
 impl Backups {
@@ -101,7 +102,7 @@ impl Backups {
         node_id: u64,
         metrics: Metrics,
     ) -> Self {
-        metrics.backup_configured(options.destination.is_some());
+        metrics.set_backup_configured(options.destination.is_some());
         Self {
             inner: Arc::new(Inner {
                 options,
@@ -110,7 +111,7 @@ impl Backups {
                 node_id,
                 metrics,
                 status: parking_lot::Mutex::default(),
-                one_at_a_time: Mutex::new(()),
+                run_lock: Mutex::new(()),
             }),
         }
     }
@@ -119,24 +120,24 @@ impl Backups {
     ///
     /// # Errors
     /// If it is not complete at the destination. What is there of it is removed, at once or after a day.
-    pub async fn take(&self) -> Result<BackupView, TakeError> {
+    pub async fn take(&self) -> Result<BackupView, TakeBackupError> {
         let destination = self.destination()?;
-        let _turn = self.inner.one_at_a_time.try_lock().map_err(|_| TakeError::Busy)?;
+        let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
         let mut place = None;
         let log = self.inner.options.scratch.join("backup-log");
         // First: incomplete backups may hold the space that this one needs.
-        let swept = match self.inner.state.cluster() {
+        let cleanup = match self.inner.state.cluster() {
             Some(cluster) => remove_incomplete(destination, &cluster.cluster_id).await,
             None => Ok(()),
         };
-        let taken = self.take_to(destination, &log, &mut place).await;
+        let outcome = self.upload_backup(destination, &log, &mut place).await;
         if let Err(error) = tokio::fs::remove_file(&log).await
             && error.kind() != std::io::ErrorKind::NotFound
         {
             tracing::warn!(path = %log.display(), %error, "a file that is no longer needed cannot be removed");
         }
-        if let (Err(_), Some(place)) = (&taken, place)
-            && let Err(error) = destination.delete_folder(&place).await
+        if let (Err(_), Some(place)) = (&outcome, place)
+            && let Err(error) = destination.delete_dir(&place).await
         {
             tracing::warn!(
                 place,
@@ -144,13 +145,13 @@ impl Backups {
                 "cannot remove the files of a failed backup"
             );
         }
-        match &taken {
-            Ok(view) => self.note_newest(view),
-            Err(error) => self.failed(error),
+        match &outcome {
+            Ok(view) => self.record_newest(view),
+            Err(error) => self.record_failure(error),
         }
-        let view = taken.inspect_err(|_| {
-            if let Err(error) = &swept {
-                self.prune_failed(error);
+        let view = outcome.inspect_err(|_| {
+            if let Err(error) = &cleanup {
+                self.record_prune_failure(error);
             }
         })?;
         tracing::info!(
@@ -159,9 +160,9 @@ impl Backups {
             bytes = view.bytes,
             "a backup is complete"
         );
-        match self.prune(destination, &view).await.and(swept) {
+        match self.prune(destination, &view).await.and(cleanup) {
             Ok(()) => self.inner.status.lock().prune_failed = None,
-            Err(error) => self.prune_failed(&error),
+            Err(error) => self.record_prune_failure(&error),
         }
         Ok(view)
     }
@@ -170,57 +171,57 @@ impl Backups {
     ///
     /// # Errors
     /// If the destination cannot be read.
-    pub async fn list(&self) -> Result<Vec<BackupView>, TakeError> {
-        let cluster = self.inner.state.cluster().ok_or(TakeError::NotInitialised)?;
+    pub async fn list(&self) -> Result<Vec<BackupView>, TakeBackupError> {
+        let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         let found = manifest::list(self.destination()?, Some(&cluster.cluster_id)).await?;
-        Ok(found.iter().map(BackupManifest::view).collect())
+        Ok(found.iter().map(BackupManifest::to_view).collect())
     }
 
     /// Keeps the schedule while this node leads, until `stop`.
-    pub async fn run(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    pub async fn run(self, is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         let interval = self.inner.options.interval;
         if self.inner.options.destination.is_none() || interval.is_zero() {
             return;
         }
-        let mut ticks = tokio::time::interval(LOOK_INTERVAL.min(interval));
+        let mut ticks = tokio::time::interval(CHECK_INTERVAL.min(interval));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         // Until then the destination need not be asked.
-        let mut rest_until = Instant::now();
+        let mut next_check = Instant::now();
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-            if !*leading.borrow() || self.inner.state.cluster().is_none() {
-                rest_until = Instant::now();
+            if !*is_leader.borrow() || self.inner.state.cluster().is_none() {
+                next_check = Instant::now();
                 continue;
             }
-            if Instant::now() < rest_until {
+            if Instant::now() < next_check {
                 continue;
             }
-            let rest = tokio::select! {
-                rest = self.take_if_due() => rest,
+            let delay = tokio::select! {
+                delay = self.take_if_due() => delay,
                 () = stop.cancelled() => return,
             };
-            rest_until = Instant::now()
-                + rest.unwrap_or_else(|error| {
+            next_check = Instant::now()
+                + delay.unwrap_or_else(|error| {
                     tracing::error!(error = %with_causes(&error), "no backup can be taken");
-                    AFTER_FAILURE.min(interval)
+                    RETRY_DELAY.min(interval)
                 });
         }
     }
 
     /// How long it is until the next one is due.
-    async fn take_if_due(&self) -> Result<Duration, TakeError> {
+    async fn take_if_due(&self) -> Result<Duration, TakeBackupError> {
         let interval = self.inner.options.interval;
-        let newest = self.list().await.inspect_err(|error| self.failed(error))?.pop();
+        let newest = self.list().await.inspect_err(|error| self.record_failure(error))?.pop();
         if let Some(newest) = newest {
-            self.note_newest(&newest);
+            self.record_newest(&newest);
             let age = now().as_millis() - newest.taken_at.as_millis();
             // One from the future says nothing about when the next is due.
             let age = u64::try_from(age).ok().map(Duration::from_millis);
-            if let Some(rest) = age.and_then(|age| interval.checked_sub(age)) {
-                return Ok(rest);
+            if let Some(remaining) = age.and_then(|age| interval.checked_sub(age)) {
+                return Ok(remaining);
             }
         }
         match self.take().await {
-            Ok(_) | Err(TakeError::Busy) => Ok(interval),
+            Ok(_) | Err(TakeBackupError::Busy) => Ok(interval),
             Err(error) => Err(error),
         }
     }
@@ -231,62 +232,66 @@ impl Backups {
     }
 
     /// Notes that this complete one is the newest.
-    fn note_newest(&self, newest: &BackupView) {
-        self.inner.metrics.backup_taken(newest.taken_at, newest.bytes);
+    fn record_newest(&self, newest: &BackupView) {
+        self.inner.metrics.set_last_backup(newest.taken_at, newest.bytes);
         self.inner.status.lock().last_at = Some(newest.taken_at);
     }
 
-    fn failed(&self, error: &TakeError) {
-        self.inner.metrics.backup_failed();
+    fn record_failure(&self, error: &TakeBackupError) {
+        self.inner.metrics.record_backup_failure();
         let error = with_causes(error);
         self.inner.status.lock().failed = Some(FailedBackup { at: now(), error });
     }
 
-    fn prune_failed(&self, error: &DestinationError) {
-        self.inner.metrics.backup_prune_failed();
+    fn record_prune_failure(&self, error: &DestinationError) {
+        self.inner.metrics.record_backup_prune_failure();
         let error = with_causes(error);
         tracing::warn!(error, "old backups cannot be removed");
         self.inner.status.lock().prune_failed = Some(FailedBackup { at: now(), error });
     }
 
-    fn destination(&self) -> Result<&Destination, TakeError> {
-        self.inner.options.destination.as_ref().ok_or(TakeError::NoDestination)
+    fn destination(&self) -> Result<&Destination, TakeBackupError> {
+        self.inner
+            .options
+            .destination
+            .as_ref()
+            .ok_or(TakeBackupError::NoDestination)
     }
 
     /// With the file `log` on the way; `place` is where something may be left if it fails.
-    async fn take_to(
+    async fn upload_backup(
         &self,
         destination: &Destination,
         log: &Path,
-        place: &mut Option<String>,
-    ) -> Result<BackupView, TakeError> {
-        let cluster = self.inner.state.cluster().ok_or(TakeError::NotInitialised)?;
+        upload_dir: &mut Option<String>,
+    ) -> Result<BackupView, TakeBackupError> {
+        let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         let taken_at = now();
         let source = self.inner.source.clone();
         let path = log.to_owned();
         // The snapshot's files stay until `gathered` goes.
         let gathered = tokio::task::spawn_blocking(move || source.gather(&path));
-        let gathered = gathered.await.map_err(|_| TakeError::Stopping)??;
-        let mut files = vec![(LOG.to_owned(), log.to_owned(), None)];
-        files.extend(gathered.snapshot.iter().flat_map(files_of));
-        let covered = gathered.snapshot.as_ref();
-        let covered = covered.and_then(|snapshot| snapshot.manifest().meta.last_log_id);
+        let gathered = gathered.await.map_err(|_| TakeBackupError::Stopping)??;
+        let mut files = vec![(LOG_FILE.to_owned(), log.to_owned(), None)];
+        files.extend(gathered.snapshot.iter().flat_map(snapshot_files));
+        let snapshot_log_id = gathered.snapshot.as_ref();
+        let snapshot_log_id = snapshot_log_id.and_then(|snapshot| snapshot.manifest().meta.last_log_id);
         let mut backup = BackupManifest {
             format: BackupManifest::FORMAT,
             cluster_id: cluster.cluster_id.clone(),
-            name: manifest::name_of(taken_at, gathered.last.index),
+            name: manifest::backup_name(taken_at, gathered.last.index),
             taken_at,
             node_id: self.inner.node_id.to_string(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            snapshot_index: covered.map_or(0, |covered| covered.index),
+            snapshot_index: snapshot_log_id.map_or(0, |snapshot_log_id| snapshot_log_id.index),
             last_index: gathered.last.index,
             files: Vec::with_capacity(files.len()),
         };
-        *place = Some(backup.place(""));
+        *upload_dir = Some(backup.file_path(""));
         for (name, path, crc32c) in files {
-            let stored = destination.put_file(&backup.place(&name), &path).await?;
+            let stored = destination.put_file(&backup.file_path(&name), &path).await?;
             if crc32c.is_some_and(|expected| expected != stored.crc32c) {
-                return Err(TakeError::Damaged { path });
+                return Err(TakeBackupError::Damaged { path });
             }
             backup.files.push(FileRecord {
                 name,
@@ -296,25 +301,25 @@ impl Backups {
         }
         // Last: a backup without it is none.
         destination
-            .put(&backup.place(manifest::FILE), &backup.to_json())
+            .put(&backup.file_path(manifest::FILE_NAME), &backup.to_json())
             .await?;
-        Ok(backup.view())
+        Ok(backup.to_view())
     }
 
     /// Removes those that are too many, but never the one that was `just_taken`. One that cannot be removed, such as under a
     /// legal hold, does not stop the others.
     async fn prune(&self, destination: &Destination, just_taken: &BackupView) -> Result<(), DestinationError> {
         let cluster = &just_taken.cluster_id;
-        let found = manifest::list(destination, Some(cluster)).await?;
-        let too_many = found.len().saturating_sub(self.inner.options.keep.max(1));
-        let old = found.iter().filter(|backup| backup.name != just_taken.name);
+        let backups = manifest::list(destination, Some(cluster)).await?;
+        let excess = backups.len().saturating_sub(self.inner.options.keep.max(1));
+        let old = backups.iter().filter(|backup| backup.name != just_taken.name);
         let mut result = Ok(());
-        for old in old.take(too_many) {
+        for old in old.take(excess) {
             tracing::info!(name = old.name, "removing an old backup");
             let removed = async {
                 // First: what is left of it is no backup.
-                destination.delete(&old.place(manifest::FILE)).await?;
-                destination.delete_folder(&old.place("")).await
+                destination.delete(&old.file_path(manifest::FILE_NAME)).await?;
+                destination.delete_dir(&old.file_path("")).await
             };
             result = result.and(removed.await);
         }
@@ -324,26 +329,31 @@ impl Backups {
 
 /// Removes the backups of `cluster` that were not completed in a day.
 async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Result<(), DestinationError> {
-    let a_day_ago = manifest::name_of(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
+    let cutoff = manifest::backup_name(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
     let mut result = Ok(());
-    for name in destination.folders(cluster.as_str()).await? {
+    for name in destination.list_dirs(cluster.as_str()).await? {
         let place = format!("{cluster}/{name}");
-        if name < a_day_ago && destination.get(&format!("{place}/{}", manifest::FILE)).await?.is_none() {
+        if name < cutoff
+            && destination
+                .get(&format!("{place}/{}", manifest::FILE_NAME))
+                .await?
+                .is_none()
+        {
             tracing::info!(name, "removing a backup that was never completed");
-            result = result.and(destination.delete_folder(&place).await);
+            result = result.and(destination.delete_dir(&place).await);
         }
     }
     result
 }
 
 /// The files of a snapshot: names in a backup, where they are, and the CRC-32C of those that have one.
-fn files_of(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)> {
-    let manifest = format!("{SNAPSHOT}/{}", snapshot::MANIFEST);
+fn snapshot_files(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)> {
+    let manifest = format!("{SNAPSHOT_DIR}/{}", snapshot::MANIFEST);
     let mut files = vec![(manifest, snapshot.manifest_path(), None)];
     let listed = snapshot.manifest().files.iter();
     files.extend(listed.map(|SnapshotFile { name, crc32c, .. }| {
-        let place = format!("{SNAPSHOT}/{}/{name}", snapshot::FILES);
-        (place, snapshot.file_path(name), Some(*crc32c))
+        let backup_name = format!("{SNAPSHOT_DIR}/{}/{name}", snapshot::FILES);
+        (backup_name, snapshot.file_path(name), Some(*crc32c))
     }));
     files
 }
@@ -352,7 +362,7 @@ fn files_of(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)> {
 ///
 /// # Errors
 /// If the destination cannot be read.
-pub async fn all(destination: &Destination) -> Result<Vec<BackupView>, DestinationError> {
+pub async fn list_all(destination: &Destination) -> Result<Vec<BackupView>, DestinationError> {
     let found = manifest::list(destination, None).await?;
-    Ok(found.iter().map(BackupManifest::view).collect())
+    Ok(found.iter().map(BackupManifest::to_view).collect())
 }

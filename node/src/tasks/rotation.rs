@@ -20,26 +20,26 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
 use crate::raft::propose::Proposer;
-use crate::raft::validate::{compile_with_references, own_text};
+use crate::raft::validate::{compile_with_references, own_schema_text};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
 /// Pause between two looks. What is due is days old, so it may become known an hour late.
-const LOOK_EVERY: Duration = Duration::from_hours(1);
+const SCAN_INTERVAL: Duration = Duration::from_hours(1);
 /// Values that are read in one piece.
-const PAGE: usize = 1000;
+const PAGE_SIZE: usize = 1000;
 /// Schemas kept compiled during a look; namespaces come in the order of their paths, so neighbours share them.
-const SCHEMAS: usize = 32;
+const SCHEMA_CACHE_SIZE: usize = 32;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
 /// A live version that is too old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Due {
+struct OverdueVersion {
     version: u64,
     since: Timestamp,
 }
 
-type DueKeys = BTreeMap<ConfigKey, Due>;
+type OverdueKeys = BTreeMap<ConfigKey, OverdueVersion>;
 
 /// What is due for rotation. Cheap to clone.
 #[derive(Clone)]
@@ -50,7 +50,7 @@ pub struct Rotation {
 struct Inner {
     state: StateReader,
     schemas: SchemaCache,
-    due: RwLock<BTreeMap<NamespacePath, DueKeys>>,
+    due: RwLock<BTreeMap<NamespacePath, OverdueKeys>>,
     metrics: Metrics,
 }
 
@@ -59,7 +59,7 @@ impl Rotation {
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
         let inner = Inner {
             state,
-            schemas: SchemaCache::new(SCHEMAS),
+            schemas: SchemaCache::new(SCHEMA_CACHE_SIZE),
             due: RwLock::default(),
             metrics,
         };
@@ -90,31 +90,31 @@ impl Rotation {
     }
 
     /// Looks every hour, and has what is due noted while `leads` says so; until `stop`.
-    pub async fn run(self, proposer: Proposer, mut leads: watch::Receiver<bool>, stop: CancellationToken) {
-        let mut looks = tokio::time::interval(LOOK_EVERY);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pub async fn run(self, proposer: Proposer, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
+        let mut ticks = tokio::time::interval(SCAN_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                _ = looks.tick() => {}
-                changed = leads.changed() => if changed.is_err() { return },
+                _ = ticks.tick() => {}
+                changed = is_leader.changed() => if changed.is_err() { return },
                 () = stop.cancelled() => return,
             }
-            let leads = *leads.borrow_and_update();
+            let is_leader = *is_leader.borrow_and_update();
             tokio::select! {
-                () = self.turn(&proposer, leads) => {}
+                () = self.scan_and_report(&proposer, is_leader) => {}
                 () = stop.cancelled() => return,
             }
         }
     }
 
-    async fn turn(&self, proposer: &Proposer, leads: bool) {
-        if let Err(error) = self.look(now()).await {
+    async fn scan_and_report(&self, proposer: &Proposer, is_leader: bool) {
+        if let Err(error) = self.scan(now()).await {
             tracing::error!(
                 error = with_causes(&error),
                 "cannot check which keys are due for rotation"
             );
-        } else if leads {
-            self.note(proposer).await;
+        } else if is_leader {
+            self.report_overdue(proposer).await;
         }
     }
 
@@ -122,20 +122,20 @@ impl Rotation {
     ///
     /// # Errors
     /// The state cannot be read.
-    pub async fn look(&self, at: Timestamp) -> Result<(), ReadError> {
+    pub async fn scan(&self, at: Timestamp) -> Result<(), ReadError> {
         let rotation = self.clone();
-        let looking = tokio::task::spawn_blocking(move || rotation.look_now(at));
+        let handle = tokio::task::spawn_blocking(move || rotation.scan_blocking(at));
         // A runtime that is going down drops the look; nobody asks any more.
-        looking.await.unwrap_or(Ok(()))
+        handle.await.unwrap_or(Ok(()))
     }
 
-    fn look_now(&self, at: Timestamp) -> Result<(), ReadError> {
+    fn scan_blocking(&self, at: Timestamp) -> Result<(), ReadError> {
         let namespaces = self.inner.state.namespaces();
         let mut found = BTreeMap::new();
         for path in namespaces.keys() {
-            let holding = self.holding(&namespaces, path)?;
-            if holding.has_rotation_rules() {
-                found.insert(path.clone(), self.due_in(path, &holding, at)?);
+            let schema_set = self.schema_set(&namespaces, path)?;
+            if schema_set.has_rotation_rules() {
+                found.insert(path.clone(), self.overdue_keys_in(path, &schema_set, at)?);
             }
         }
         self.inner.metrics.rotation_due(found.values().map(BTreeMap::len).sum());
@@ -143,8 +143,13 @@ impl Rotation {
         Ok(())
     }
 
-    fn due_in(&self, namespace: &NamespacePath, holding: &SchemaSet, at: Timestamp) -> Result<DueKeys, ReadError> {
-        let mut found = DueKeys::new();
+    fn overdue_keys_in(
+        &self,
+        namespace: &NamespacePath,
+        schema_set: &SchemaSet,
+        at: Timestamp,
+    ) -> Result<OverdueKeys, ReadError> {
+        let mut found = OverdueKeys::new();
         let mut after = None;
         loop {
             let range = LiveRange {
@@ -152,16 +157,19 @@ impl Rotation {
                 prefix: "",
                 after: after.as_ref(),
             };
-            let take = |version: Version| {
-                let since = ends_at(&version, holding).filter(|end| *end <= at);
-                let due = |since| Due {
+            let collect = |version: Version| {
+                let since = rotation_deadline(&version, schema_set).filter(|end| *end <= at);
+                let due = |since| OverdueVersion {
                     version: version.number,
                     since,
                 };
                 found.extend(since.map(|since| (version.key.clone(), due(since))));
             };
-            let mut room = PageBudget::for_items(PAGE);
-            let read = self.inner.state.read(|view| view.live_versions(range, &mut room, take));
+            let mut budget = PageBudget::for_items(PAGE_SIZE);
+            let read = self
+                .inner
+                .state
+                .read(|view| view.live_versions(range, &mut budget, collect));
             after = read?;
             if after.is_none() {
                 return Ok(found);
@@ -169,11 +177,11 @@ impl Rotation {
         }
     }
 
-    fn holding(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
+    fn schema_set(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
         let lineage = lineage(namespaces, path);
         let mut schemas = Vec::new();
         for namespace in schema_lineage(iter_lineage(&lineage)) {
-            let Some(text) = self.inner.state.read(|view| own_text(view, namespace))? else {
+            let Some(text) = self.inner.state.read(|view| own_schema_text(view, namespace))? else {
                 continue;
             };
             match self
@@ -189,11 +197,11 @@ impl Rotation {
     }
 
     /// Has the log note what is due and was not noted before; only as leader.
-    pub async fn note(&self, proposer: &Proposer) {
+    pub async fn report_overdue(&self, proposer: &Proposer) {
         let rotation = self.clone();
-        let news = tokio::task::spawn_blocking(move || rotation.not_noted()).await;
-        let news = match news {
-            Ok(Ok(news)) => news,
+        let commands = tokio::task::spawn_blocking(move || rotation.unreported()).await;
+        let commands = match commands {
+            Ok(Ok(commands)) => commands,
             Ok(Err(error)) => {
                 return tracing::error!(
                     error = with_causes(&error),
@@ -202,22 +210,22 @@ impl Rotation {
             }
             Err(_) => return,
         };
-        for command in news {
-            if let Err(error) = proposer.propose_here(Command::NoteRotation(command)).await {
+        for command in commands {
+            if let Err(error) = proposer.propose_as_leader(Command::NoteRotation(command)).await {
                 tracing::info!(%error, "reporting the keys that are due for rotation is postponed");
                 return;
             }
         }
     }
 
-    fn not_noted(&self) -> Result<Vec<NoteRotation>, ReadError> {
+    fn unreported(&self) -> Result<Vec<NoteRotation>, ReadError> {
         let due = self.inner.due.read().clone();
-        let mut news = Vec::new();
+        let mut commands = Vec::new();
         for (namespace, keys) in due {
-            for (key, Due { version, since: _ }) in keys {
+            for (key, OverdueVersion { version, since: _ }) in keys {
                 let entry = self.inner.state.read(|view| view.entry(&namespace, &key))?;
                 if entry.is_some_and(|entry| entry.live == Some(version) && entry.rotation_noted != version) {
-                    news.push(NoteRotation {
+                    commands.push(NoteRotation {
                         namespace: namespace.clone(),
                         key,
                         version,
@@ -225,13 +233,13 @@ impl Rotation {
                 }
             }
         }
-        Ok(news)
+        Ok(commands)
     }
 }
 
 /// When `version` is as old as its schemas allow; none if they do not say.
-fn ends_at(version: &Version, holding: &SchemaSet) -> Option<Timestamp> {
-    let days = holding.key_rules(version.key.as_str()).rotation_days?;
+fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
+    let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
     let age = i64::from(days) * MS_PER_DAY;
     Some(Timestamp::from_millis(
         version.published_at.as_millis().saturating_add(age),

@@ -25,31 +25,31 @@ use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
 
 /// Time between two checks.
-const INTERVAL: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a request is left alone after a failure, or when it turns out not to be held.
 const BACKOFF: Duration = Duration::from_secs(1);
 /// Namespaces that are published at once. Within one, requests go in order.
 const CONCURRENCY: usize = 64;
 
 /// What never changes about an approved request, so that it is read only once while it waits.
-struct Waiting {
+struct WaitingRequest {
     namespace: NamespacePath,
     publish_at: Option<Timestamp>,
     submitted_at: Option<Timestamp>,
     /// It was submitted for manual publishing.
     is_manual: bool,
     /// Governance does not wait for its own namespace's freeze.
-    is_for_values: bool,
+    changes_values: bool,
     retry_at: Option<Instant>,
 }
 
-impl Waiting {
-    fn of(request: PublishRequest) -> Self {
+impl WaitingRequest {
+    fn new(request: PublishRequest) -> Self {
         Self {
             publish_at: request.terms.publish_at,
             submitted_at: request.steps.first().map(|step| step.at),
             is_manual: request.waits_for_publisher,
-            is_for_values: request.spec().is_some(),
+            changes_values: request.spec().is_some(),
             namespace: request.namespace,
             retry_at: None,
         }
@@ -58,16 +58,16 @@ impl Waiting {
 
 /// The approved requests.
 #[derive(Default)]
-struct Schedule(BTreeMap<RequestId, Waiting>);
+struct Schedule(BTreeMap<RequestId, WaitingRequest>);
 
 impl Schedule {
     /// The requests to publish now, by namespace, the earliest first.
-    fn due(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
-        let mut known = std::mem::take(&mut self.0);
+    fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
+        let mut cached = std::mem::take(&mut self.0);
         for id in view.request_ids(RequestState::Approved)? {
-            let waiting = match known.remove(&id) {
+            let waiting = match cached.remove(&id) {
                 Some(waiting) => Some(waiting),
-                None => view.request(&id)?.map(Waiting::of),
+                None => view.request(&id)?.map(WaitingRequest::new),
             };
             self.0.extend(waiting.map(|waiting| (id, waiting)));
         }
@@ -75,7 +75,7 @@ impl Schedule {
         let mut due = BTreeMap::<_, Vec<_>>::new();
         for (id, waiting) in &mut self.0 {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
-            let is_held = waiting.is_for_values && Hold::find(waiting.publish_at, &lineage, time).is_some();
+            let is_held = waiting.changes_values && Hold::find(waiting.publish_at, &lineage, time).is_some();
             if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
                 continue;
             }
@@ -100,7 +100,7 @@ impl Schedule {
 
     async fn publish_due(mut self, state: &StateReader, proposer: &Proposer) -> Self {
         let state = state.clone();
-        let reading = tokio::task::spawn_blocking(move || (state.read(|view| self.due(view)), self));
+        let reading = tokio::task::spawn_blocking(move || (state.read(|view| self.due_requests(view)), self));
         // It fails only when the runtime shuts down.
         let Ok((due, mut schedule)) = reading.await else {
             return Self::default();
@@ -139,7 +139,7 @@ async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId
             verdict: None,
             refusal: None,
         });
-        let reason = match proposer.propose_here(command).await.map(|answer| answer.verdict) {
+        let reason = match proposer.propose_as_leader(command).await.map(|result| result.verdict) {
             // A freeze that only the leader's validation knows of can still hold it.
             Ok(Ok(Outcome::Request(request))) if !request.state.is_final() => {
                 failed.push(id);
@@ -160,14 +160,14 @@ async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId
 pub(crate) async fn run(
     state: StateReader,
     proposer: Proposer,
-    mut leads: watch::Receiver<bool>,
+    mut is_leader: watch::Receiver<bool>,
     stop: CancellationToken,
 ) {
     let publishing = async {
         let mut schedule = Schedule::default();
-        while leads.wait_for(|leads| *leads).await.is_ok() {
+        while is_leader.wait_for(|is_leader| *is_leader).await.is_ok() {
             schedule = schedule.publish_due(&state, &proposer).await;
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
     };
     stop.run_until_cancelled(publishing).await;

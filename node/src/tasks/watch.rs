@@ -5,17 +5,18 @@ mod change;
 mod feed;
 mod history;
 mod listener;
-mod places;
+mod permits;
 #[cfg(test)]
 mod properties;
 mod start;
 mod table;
 mod watcher;
 
-pub use change::{Change, Filter, Keys, Kinds};
+pub use crate::compat::tasks_watch::*;
+pub use change::{Change, ChangeKinds, Filter, KeySelector};
 pub use feed::Feed;
 pub use listener::Listener;
-pub use places::{Place, Refused, WatchLimits};
-pub use start::{Start, parse_position};
-pub use table::Interest;
-pub use watcher::{Step, Watcher};
+pub use permits::{WatchLimitExceeded, WatchLimits, WatchPermit};
+pub use start::{WatchStart, parse_position};
+pub use table::WatchScope;
+pub use watcher::{Watcher, WatcherEvent};

@@ -4,10 +4,10 @@
 //! Nothing waits for it: a publish puts its deliveries into the outbox in the same write, and is done.
 
 pub mod address;
-pub mod lanes;
 pub mod outbox;
 pub mod payload;
 pub mod resolve;
+pub mod scheduler;
 pub mod secret;
 pub mod send;
 pub mod status;
@@ -29,18 +29,19 @@ use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
 use self::address::AddressRules;
-use self::lanes::{Lanes, Target, target_of};
 use self::outbox::{Outbox, OutboxError};
-use self::resolve::Names;
-use self::secret::{SecretError, Secrets};
+use self::resolve::DnsResolver;
+use self::scheduler::{DeliveryScheduler, Target, target_of};
+use self::secret::{WebhookSecretError, WebhookSecrets};
 use self::send::{Message, Sender, trusted_roots};
+pub use crate::compat::tasks_webhooks::*;
 
 /// Shortest pause between two looks at the outbox, however much is written.
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const MIN_SCAN_DELAY: Duration = Duration::from_millis(50);
 /// A pause is this many times as long as the look before it, so that a long outbox costs a tenth of one core.
-const PAUSES_PER_LOOK: u32 = 10;
+const SCAN_DELAY_FACTOR: u32 = 10;
 /// Longest time without a look: rests end, and retries fall due.
-const LONGEST_WAIT: Duration = Duration::from_secs(1);
+const IDLE_SCAN_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What webhooks are sent with.
 #[derive(Clone, Debug, Default)]
@@ -57,12 +58,12 @@ pub struct Options {
 
 /// The sender of one node; idle while another node leads. Cheap to clone.
 #[derive(Clone)]
-pub struct Service {
+pub struct WebhookDispatcher {
     inner: Arc<Inner>,
 }
 
 struct Inner {
-    secrets_folder: Option<PathBuf>,
+    secrets_dir: Option<PathBuf>,
     console_url: Option<String>,
     sender: Sender,
     outbox: Outbox,
@@ -70,20 +71,20 @@ struct Inner {
 }
 
 /// Why there is nothing to send.
-enum Unsent {
+enum PrepareError {
     /// This is the result of the attempt.
-    Result(FailureCause),
+    Failed(FailureCause),
     /// The state cannot be read: there is no result.
-    Fault(OutboxError),
+    Outbox(OutboxError),
 }
 
-impl From<OutboxError> for Unsent {
+impl From<OutboxError> for PrepareError {
     fn from(error: OutboxError) -> Self {
-        Self::Fault(error)
+        Self::Outbox(error)
     }
 }
 
-impl Service {
+impl WebhookDispatcher {
     /// A sender for `outbox`.
     ///
     /// # Errors
@@ -101,9 +102,9 @@ impl Service {
     ) -> Result<Self, TlsError> {
         let roots = trusted_roots(options.ca_file.as_deref())?;
         let inner = Inner {
-            secrets_folder: options.secrets_folder,
+            secrets_dir: options.secrets_folder,
             console_url: options.console_url,
-            sender: Sender::new(Names::system(), options.addresses, roots)?.through(proxy),
+            sender: Sender::new(DnsResolver::system(), options.addresses, roots)?.with_proxy(proxy),
             outbox,
             metrics,
         };
@@ -111,15 +112,15 @@ impl Service {
     }
 
     /// Sends while `leads` says so, until `stop`; what is under way when leadership is lost is dropped at once.
-    pub async fn run(self, mut leads: watch::Receiver<bool>, stop: CancellationToken) {
+    pub async fn run(self, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         loop {
             tokio::select! {
-                leading = leads.wait_for(|leads| *leads) => if leading.is_err() { return },
+                leading = is_leader.wait_for(|is_leader| *is_leader) => if leading.is_err() { return },
                 () = stop.cancelled() => return,
             }
             tokio::select! {
                 () = self.send_while_leading() => {}
-                following = leads.wait_for(|leads| !*leads) => if following.is_err() { return },
+                following = is_leader.wait_for(|is_leader| !*is_leader) => if following.is_err() { return },
                 () = stop.cancelled() => return,
             }
             self.inner.metrics.webhook_outbox(0, 0);
@@ -130,32 +131,32 @@ impl Service {
     async fn send_while_leading(&self) {
         self.inner.outbox.catch_up().await;
         let mut applied = self.inner.outbox.watch_applied();
-        let mut lanes = Lanes::default();
+        let mut scheduler = DeliveryScheduler::default();
         let mut attempts = JoinSet::new();
         let mut targets: HashMap<Id, Target> = HashMap::new();
         loop {
             applied.mark_unchanged();
-            let looking = Instant::now();
-            let due = self.due(&mut lanes).await;
-            let pause = LOOK_PAUSE.max(looking.elapsed() * PAUSES_PER_LOOK);
+            let scan_started = Instant::now();
+            let due = self.start_due_deliveries(&mut scheduler).await;
+            let delay = MIN_SCAN_DELAY.max(scan_started.elapsed() * SCAN_DELAY_FACTOR);
             for delivery in due {
                 let target = target_of(&delivery);
                 let attempt = self.clone().attempt(delivery);
                 targets.insert(attempts.spawn(attempt).id(), target);
             }
             tokio::select! {
-                Some(ended) = attempts.join_next_with_id() => note(ended, &mut targets, &mut lanes),
+                Some(finished) = attempts.join_next_with_id() => record_finished_attempt(finished, &mut targets, &mut scheduler),
                 changed = applied.changed() => if changed.is_err() { std::future::pending::<()>().await },
-                () = tokio::time::sleep(LONGEST_WAIT) => {}
+                () = tokio::time::sleep(IDLE_SCAN_INTERVAL) => {}
             }
-            tokio::time::sleep(pause).await;
-            while let Some(ended) = attempts.try_join_next_with_id() {
-                note(ended, &mut targets, &mut lanes);
+            tokio::time::sleep(delay).await;
+            while let Some(finished) = attempts.try_join_next_with_id() {
+                record_finished_attempt(finished, &mut targets, &mut scheduler);
             }
         }
     }
 
-    async fn due(&self, lanes: &mut Lanes) -> Vec<Delivery> {
+    async fn start_due_deliveries(&self, scheduler: &mut DeliveryScheduler) -> Vec<Delivery> {
         let pending = match self.inner.outbox.pending().await {
             Ok(pending) => pending,
             Err(error) => {
@@ -164,17 +165,17 @@ impl Service {
             }
         };
         let instant = Instant::now();
-        lanes.forget_all_but(&pending.first, instant);
-        self.inner.metrics.webhook_outbox(pending.count, lanes.failing());
-        lanes.start(pending.due(now()), instant)
+        scheduler.forget_all_but(&pending.first, instant);
+        self.inner.metrics.webhook_outbox(pending.count, scheduler.failing());
+        scheduler.start(pending.due(now()), instant)
     }
 
     /// Makes one attempt and writes its result; false if the target needs a rest, or nothing was written.
     async fn attempt(self, delivery: Delivery) -> bool {
         let result = match self.send(&delivery).await {
             Ok(result) => result,
-            Err(Unsent::Result(cause)) => DeliveryResult::Failed { cause },
-            Err(Unsent::Fault(error)) => {
+            Err(PrepareError::Failed(cause)) => DeliveryResult::Failed { cause },
+            Err(PrepareError::Outbox(error)) => {
                 tracing::error!(
                     delivery = delivery.id,
                     error = with_causes(&error),
@@ -205,27 +206,27 @@ impl Service {
         }
     }
 
-    async fn send(&self, delivery: &Delivery) -> Result<DeliveryResult, Unsent> {
+    async fn send(&self, delivery: &Delivery) -> Result<DeliveryResult, PrepareError> {
         let outbox = &self.inner.outbox;
         let target = outbox
             .target(delivery)
-            .ok_or(Unsent::Result(FailureCause::TargetRemoved))?;
+            .ok_or(PrepareError::Failed(FailureCause::TargetRemoved))?;
         let facts = outbox.facts(delivery)?;
-        let folder = self.inner.secrets_folder.as_deref();
-        let loaded = Secrets::load(folder, &target.secret, &delivery.namespace).await;
-        let fits = loaded.and_then(|secrets| match target.format {
-            WebhookFormat::Generic if !secrets.can_sign() => Err(SecretError::NoKey),
+        let dir = self.inner.secrets_dir.as_deref();
+        let loaded = WebhookSecrets::load(dir, &target.secret, &delivery.namespace).await;
+        let usable = loaded.and_then(|secrets| match target.format {
+            WebhookFormat::Generic if !secrets.can_sign() => Err(WebhookSecretError::NoKey),
             WebhookFormat::Generic | WebhookFormat::Slack | WebhookFormat::Teams
                 if target.has_secret() && secrets.token().is_none() =>
             {
-                Err(SecretError::NoToken)
+                Err(WebhookSecretError::NoToken)
             }
             WebhookFormat::Generic | WebhookFormat::Slack | WebhookFormat::Teams => Ok(secrets),
         });
-        let secrets = fits.map_err(|error| {
+        let secrets = usable.map_err(|error| {
             let namespace = &delivery.namespace;
             tracing::warn!(%namespace, webhook = %delivery.target, error = with_causes(&error), "a webhook secret cannot be used");
-            Unsent::Result(FailureCause::SecretUnusable)
+            PrepareError::Failed(FailureCause::SecretUnusable)
         })?;
         let body = facts.body_with_link(target.format, self.inner.console_url.as_deref());
         let timestamp_s = now().as_millis() / 1000;
@@ -244,15 +245,19 @@ impl Service {
 }
 
 /// One attempt has ended; one that panicked counts as failed.
-fn note(ended: Result<(Id, bool), JoinError>, targets: &mut HashMap<Id, Target>, lanes: &mut Lanes) {
-    let (id, went_well) = match ended {
-        Ok(ended) => ended,
+fn record_finished_attempt(
+    finished: Result<(Id, bool), JoinError>,
+    targets: &mut HashMap<Id, Target>,
+    scheduler: &mut DeliveryScheduler,
+) {
+    let (id, succeeded) = match finished {
+        Ok(finished) => finished,
         Err(error) => {
             tracing::error!(%error, "a webhook attempt failed with an internal error");
             (error.id(), false)
         }
     };
     if let Some(target) = targets.remove(&id) {
-        lanes.ended(&target, went_well, Instant::now());
+        scheduler.ended(&target, succeeded, Instant::now());
     }
 }

@@ -12,13 +12,14 @@ use parking_lot::Mutex;
 
 use super::metrics::{Metrics, command_name};
 use super::spans::Span;
+pub use crate::compat::telemetry_applies::*;
 
 /// How many entries are remembered: as many as can wait for their commit at once.
-const REMEMBERED: usize = 4096;
+const CAPACITY: usize = 4096;
 
 /// When one entry was applied.
 #[derive(Clone, Copy, Debug)]
-struct Times {
+struct EntryTiming {
     index: u64,
     started: Instant,
     /// When it was written and visible; until then when the rules had decided.
@@ -29,7 +30,7 @@ struct Times {
 
 /// The newest entries that were applied here. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Applies {
+pub struct ApplyTimings {
     state: Arc<Mutex<State>>,
     metrics: Metrics,
 }
@@ -37,16 +38,16 @@ pub struct Applies {
 #[derive(Default)]
 struct State {
     /// A ring by index.
-    times: Vec<Option<Times>>,
+    timings: Vec<Option<EntryTiming>>,
     /// Entries that are decided and not written.
     unwritten: Vec<u64>,
 }
 
 fn slot(index: u64) -> usize {
-    usize::try_from(index % REMEMBERED as u64).unwrap_or(0)
+    usize::try_from(index % CAPACITY as u64).unwrap_or(0)
 }
 
-impl Applies {
+impl ApplyTimings {
     /// Nothing is remembered yet; what is seen is counted in `metrics`.
     pub fn new(metrics: Metrics) -> Self {
         Self {
@@ -65,9 +66,10 @@ impl Applies {
                 applied,
                 started,
             } => {
-                self.metrics.applied(command_name(command), now.duration_since(started));
+                self.metrics
+                    .record_apply(command_name(command), now.duration_since(started));
                 let events = self.count_events(applied);
-                self.state.lock().remember(Times {
+                self.state.lock().insert(EntryTiming {
                     index: position.index,
                     started,
                     ended: now,
@@ -75,17 +77,17 @@ impl Applies {
                 });
             }
             ApplyStep::Written { started } => {
-                self.metrics.applied_batch(now.duration_since(started));
-                self.state.lock().written(now);
+                self.metrics.record_apply_batch(now.duration_since(started));
+                self.state.lock().mark_written(now);
             }
         }
     }
 
-    fn count_events(&self, applied: &Transition) -> u32 {
+    fn count_events(&self, transition: &Transition) -> u32 {
         let mut count = 0;
-        for change in &applied.changes {
+        for change in &transition.changes {
             if let Change::AppendAudit(event) = change {
-                self.metrics.audited(event.action);
+                self.metrics.record_audit_event(event.action);
                 count += 1;
             }
         }
@@ -93,41 +95,47 @@ impl Applies {
     }
 
     /// The entry `index` was offered at `offered` and has been answered: draws its spans below `parent`.
-    pub(crate) fn answered(&self, index: u64, offered: Instant, parent: &Span) {
-        let Some(times) = self.state.lock().find(index) else {
+    pub(crate) fn record_completion(&self, index: u64, proposed_at: Instant, parent: &Span) {
+        let Some(timing) = self.state.lock().find(index) else {
             return;
         };
-        self.metrics.committed(times.started.saturating_duration_since(offered));
+        self.metrics
+            .record_commit(timing.started.saturating_duration_since(proposed_at));
         if parent.is_recording() {
             let position = ("confman.raft.index", index.to_string());
-            parent.past("log append and commit", offered, times.started, vec![position.clone()]);
-            let ids: Vec<_> = (0..times.events).map(|seq| AuditEvent::id_of(index, seq)).collect();
+            parent.record_child(
+                "log append and commit",
+                proposed_at,
+                timing.started,
+                vec![position.clone()],
+            );
+            let ids: Vec<_> = (0..timing.events).map(|seq| AuditEvent::id_of(index, seq)).collect();
             let mut attributes = vec![position];
             if !ids.is_empty() {
                 attributes.push(("confman.audit.event_id", ids.join(",")));
             }
-            parent.past("apply", times.started, times.ended, attributes);
+            parent.record_child("apply", timing.started, timing.ended, attributes);
         }
     }
 }
 
 impl State {
-    fn remember(&mut self, times: Times) {
-        self.times.resize(REMEMBERED, None);
-        self.times[slot(times.index)] = Some(times);
-        self.unwritten.push(times.index);
+    fn insert(&mut self, timing: EntryTiming) {
+        self.timings.resize(CAPACITY, None);
+        self.timings[slot(timing.index)] = Some(timing);
+        self.unwritten.push(timing.index);
     }
 
-    fn written(&mut self, now: Instant) {
+    fn mark_written(&mut self, now: Instant) {
         for index in std::mem::take(&mut self.unwritten) {
-            if let Some(times) = &mut self.times[slot(index)] {
-                times.ended = now;
+            if let Some(timing) = &mut self.timings[slot(index)] {
+                timing.ended = now;
             }
         }
     }
 
-    fn find(&self, index: u64) -> Option<Times> {
-        let times = self.times.get(slot(index)).copied().flatten();
-        times.filter(|times| times.index == index)
+    fn find(&self, index: u64) -> Option<EntryTiming> {
+        let timing = self.timings.get(slot(index)).copied().flatten();
+        timing.filter(|timing| timing.index == index)
     }
 }

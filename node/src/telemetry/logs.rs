@@ -15,10 +15,10 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::trace::Trace;
 
-const VARIABLE: &str = "CONFMAN_LOG";
+const FILTER_ENV_VAR: &str = "CONFMAN_LOG";
 /// openraft warns of every single heartbeat that a dead peer misses; the network layer logs the change instead. Whoever wants
 /// to see them names it.
-const UNLESS_NAMED: &str = "openraft=error";
+const BASE_DIRECTIVES: &str = "openraft=error";
 /// Keys that every line may have; a field of the same name is left out.
 const TRACE_ID: &str = "trace_id";
 const CORRELATION_ID: &str = "correlation_id";
@@ -37,7 +37,7 @@ pub enum LogFormat {
 /// # Errors
 /// `CONFMAN_LOG` says nothing that can be understood.
 pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
-    let filter = filter(&std::env::var(VARIABLE).unwrap_or_default())?;
+    let filter = parse_filter(&std::env::var(FILTER_ENV_VAR).unwrap_or_default())?;
     let terminal = std::io::stderr().is_terminal();
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -46,21 +46,23 @@ pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
     let format = format.unwrap_or(if terminal { LogFormat::Text } else { LogFormat::Json });
     // A second call, in a test, keeps the first one's settings.
     let _ = match format {
-        LogFormat::Json => builder.event_format(Json).try_init(),
-        LogFormat::Text => builder.event_format(Text(Format::default())).try_init(),
+        LogFormat::Json => builder.event_format(JsonFormatter).try_init(),
+        LogFormat::Text => builder.event_format(TextFormatter(Format::default())).try_init(),
     };
     Ok(())
 }
 
-fn filter(asked: &str) -> anyhow::Result<EnvFilter> {
-    let asked = if asked.is_empty() { "info" } else { asked };
-    EnvFilter::try_new(format!("{UNLESS_NAMED},{asked}")).with_context(|| {
-        format!("{VARIABLE} is {asked:?}, which is not a valid log filter: use info, or warn,confman_node=debug")
+fn parse_filter(directives: &str) -> anyhow::Result<EnvFilter> {
+    let directives = if directives.is_empty() { "info" } else { directives };
+    EnvFilter::try_new(format!("{BASE_DIRECTIVES},{directives}")).with_context(|| {
+        format!(
+            "{FILTER_ENV_VAR} is {directives:?}, which is not a valid log filter: use info, or warn,confman_node=debug"
+        )
     })
 }
 
 /// One JSON object a line, with the names and the order that the usual formatter gives, as the operator logs.
-struct Json;
+struct JsonFormatter;
 
 /// People read lines like these too: when, how bad and what come first.
 #[derive(serde::Serialize)]
@@ -73,18 +75,18 @@ struct JsonLine {
     fields: Map<String, Value>,
 }
 
-impl<S, N> FormatEvent<S, N> for Json
+impl<S, N> FormatEvent<S, N> for JsonFormatter
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
 {
     fn format_event(&self, _: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let metadata = event.metadata();
-        let mut fields = Fields(Map::new());
+        let mut fields = FieldVisitor(Map::new());
         event.record(&mut fields);
-        let Fields(mut fields) = fields;
-        for taken in ["timestamp", "level"] {
-            fields.remove(taken);
+        let FieldVisitor(mut fields) = fields;
+        for reserved in ["timestamp", "level"] {
+            fields.remove(reserved);
         }
         fields.insert("target".to_owned(), metadata.target().into());
         if let Some(trace) = Trace::current() {
@@ -103,15 +105,15 @@ where
 }
 
 /// The fields of an event.
-struct Fields(Map<String, Value>);
+struct FieldVisitor(Map<String, Value>);
 
-impl Fields {
+impl FieldVisitor {
     fn put(&mut self, field: &Field, value: impl Into<Value>) {
         self.0.insert(field.name().to_owned(), value.into());
     }
 }
 
-impl Visit for Fields {
+impl Visit for FieldVisitor {
     fn record_f64(&mut self, field: &Field, value: f64) {
         self.put(field, value);
     }
@@ -142,9 +144,9 @@ impl Visit for Fields {
 }
 
 /// The usual lines, with the ids of the request at the end.
-struct Text(Format);
+struct TextFormatter(Format);
 
-impl<S, N> FormatEvent<S, N> for Text
+impl<S, N> FormatEvent<S, N> for TextFormatter
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -176,9 +178,9 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Default)]
-    struct Lines(Arc<Mutex<Vec<u8>>>);
+    struct CapturedLog(Arc<Mutex<Vec<u8>>>);
 
-    impl io::Write for Lines {
+    impl io::Write for CapturedLog {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.0.lock().extend_from_slice(bytes);
             Ok(bytes.len())
@@ -189,7 +191,7 @@ mod tests {
         }
     }
 
-    impl<'a> MakeWriter<'a> for Lines {
+    impl<'a> MakeWriter<'a> for CapturedLog {
         type Writer = Self;
 
         fn make_writer(&'a self) -> Self {
@@ -197,36 +199,38 @@ mod tests {
         }
     }
 
-    impl Lines {
+    impl CapturedLog {
         fn text(&self) -> String {
             String::from_utf8(self.0.lock().clone()).expect("text")
         }
     }
 
-    async fn in_a_request(work: impl Future<Output = ()>) {
+    async fn in_request_scope(work: impl Future<Output = ()>) {
         let id = HeaderValue::from_static("order-17");
         let headers = HeaderMap::from_iter([(HeaderName::from_static("x-correlation-id"), id)]);
-        Trace::of(&headers, "GET", "/").scope(work).await;
+        Trace::from_headers(&headers, "GET", "/").scope(work).await;
     }
 
     #[test]
-    fn what_is_noise_is_left_out_unless_it_is_named_and_nonsense_is_refused() {
-        let written = |asked| filter(asked).expect("it can be understood").to_string();
-        for asked in ["", "info", "warn,confman_node=debug"] {
-            assert!(written(asked).contains("openraft=error"), "{asked}");
+    fn filter_mutes_openraft_by_default_and_rejects_invalid_input() {
+        let written = |directives| parse_filter(directives).expect("it can be understood").to_string();
+        for directives in ["", "info", "warn,confman_node=debug"] {
+            assert!(written(directives).contains("openraft=error"), "{directives}");
         }
         assert!(written("").contains("info"));
         assert!(!written("info,openraft=debug").contains("openraft=error"));
-        let refused = filter("info,confman_node=loud").expect_err("there is no such level");
+        let refused = parse_filter("info,confman_node=loud").expect_err("there is no such level");
         assert!(refused.to_string().contains("CONFMAN_LOG"), "{refused}");
     }
 
     #[tokio::test]
-    async fn a_json_line_has_the_fields_of_its_event_and_the_ids_of_its_request() {
-        let lines = Lines::default();
-        let builder = tracing_subscriber::fmt().event_format(Json).with_writer(lines.clone());
+    async fn json_line_has_event_fields_and_request_ids() {
+        let lines = CapturedLog::default();
+        let builder = tracing_subscriber::fmt()
+            .event_format(JsonFormatter)
+            .with_writer(lines.clone());
         let guard = tracing::subscriber::set_default(builder.finish());
-        in_a_request(async { tracing::warn!(count = 3, text = "a \"quoted\"\nline", "something happened") }).await;
+        in_request_scope(async { tracing::warn!(count = 3, text = "a \"quoted\"\nline", "something happened") }).await;
         tracing::info!("outside of a request");
         drop(guard);
         let text = lines.text();
@@ -252,14 +256,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_text_line_ends_with_the_ids_of_its_request() {
-        let lines = Lines::default();
+    async fn text_line_ends_with_request_ids() {
+        let lines = CapturedLog::default();
         let builder = tracing_subscriber::fmt()
             .with_ansi(false)
-            .event_format(Text(Format::default()))
+            .event_format(TextFormatter(Format::default()))
             .with_writer(lines.clone());
         let guard = tracing::subscriber::set_default(builder.finish());
-        in_a_request(async { tracing::info!("something happened") }).await;
+        in_request_scope(async { tracing::info!("something happened") }).await;
         drop(guard);
         let text = lines.text();
         assert!(text.contains("something happened trace_id="), "{text}");

@@ -19,9 +19,10 @@ use std::time::Duration;
 use confman_store::{StateMachine, StateReader, StoreStats, TypeConfig};
 use prometheus_client::registry::Registry;
 
-use self::register::Register;
-pub use self::register::Row;
+pub use self::register::MetricDescription;
+use self::register::RegistryBuilder;
 pub use self::writes::command_name;
+pub use crate::compat::telemetry_metrics::*;
 
 /// Content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -29,7 +30,7 @@ pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; cha
 type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// What the gauges are set from, collected by the caller for each scrape.
-pub(crate) struct Sample<'a> {
+pub(crate) struct ScrapeInputs<'a> {
     pub(crate) raft: &'a Raft,
     pub(crate) state: &'a StateReader,
     pub(crate) state_age: Option<Duration>,
@@ -51,7 +52,7 @@ pub struct Metrics {
 
 struct Inner {
     registry: Registry,
-    rows: Vec<Row>,
+    rows: Vec<MetricDescription>,
     http: http::HttpMetrics,
     writes: writes::WriteMetrics,
     raft: raft::RaftMetrics,
@@ -64,18 +65,18 @@ struct Inner {
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut register = Register::default();
+        let mut builder = RegistryBuilder::default();
         let version = [("version", env!("CARGO_PKG_VERSION"))];
-        register.info("build", version, "Version of the binary; always 1.");
-        let http = http::HttpMetrics::new(&mut register);
-        let writes = writes::WriteMetrics::new(&mut register);
-        let raft = raft::RaftMetrics::new(&mut register);
-        let store = store::StoreMetrics::new(&mut register);
-        let state = state::StateMetrics::new(&mut register);
-        let webhooks = webhooks::WebhookMetrics::new(&mut register);
-        let backup = backup::BackupMetrics::new(&mut register);
-        let tls = tls::TlsMetrics::new(&mut register);
-        let Register { registry, rows } = register;
+        builder.info("build", version, "Version of the binary; always 1.");
+        let http = http::HttpMetrics::new(&mut builder);
+        let writes = writes::WriteMetrics::new(&mut builder);
+        let raft = raft::RaftMetrics::new(&mut builder);
+        let store = store::StoreMetrics::new(&mut builder);
+        let state = state::StateMetrics::new(&mut builder);
+        let webhooks = webhooks::WebhookMetrics::new(&mut builder);
+        let backup = backup::BackupMetrics::new(&mut builder);
+        let tls = tls::TlsMetrics::new(&mut builder);
+        let RegistryBuilder { registry, rows } = builder;
         Self {
             inner: Arc::new(Inner {
                 registry,
@@ -95,12 +96,12 @@ impl Default for Metrics {
 
 impl Metrics {
     /// Replicas were found to differ, without a majority for one of them.
-    pub(crate) fn replicas_disputed(&self) {
+    pub(crate) fn record_disputed_comparison(&self) {
         self.inner.raft.disputed_comparisons.inc();
     }
 
     /// Every metric, for the docs.
-    pub fn rows(&self) -> &[Row] {
+    pub fn rows(&self) -> &[MetricDescription] {
         &self.inner.rows
     }
 
@@ -111,12 +112,12 @@ impl Metrics {
 
     /// What was counted and set until now, without the gauges that are looked up for each exposition.
     #[cfg(test)]
-    pub(crate) fn counted(&self) -> String {
+    pub(crate) fn render_recorded(&self) -> String {
         encode(&self.inner.registry).expect("writing to a string does not fail")
     }
 
     /// The exposition, with gauges set from `sample`.
-    pub(crate) fn render(&self, sample: &Sample<'_>) -> Result<String, std::fmt::Error> {
+    pub(crate) fn render(&self, sample: &ScrapeInputs<'_>) -> Result<String, std::fmt::Error> {
         self.inner.http.sample(sample);
         self.inner.writes.sample(sample.writes_in_flight);
         self.inner.raft.sample(sample);

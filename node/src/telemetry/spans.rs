@@ -4,6 +4,7 @@
 use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime};
 
+pub use crate::compat::telemetry_spans::*;
 use opentelemetry::trace::{
     Span as _, SpanBuilder, SpanContext, SpanId, SpanKind, Status, TraceContextExt as _, TraceFlags, TraceId,
     TraceState, Tracer as _, TracerProvider as _,
@@ -14,11 +15,11 @@ use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider};
 use tonic::transport::ClientTlsConfig;
 
-const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
-const PROTOCOLS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"];
-const SERVICE: &str = "confman-node";
+const ENDPOINT_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
+const PROTOCOL_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"];
+const SERVICE_NAME: &str = "confman-node";
 /// Longest wait for the last spans when the node stops.
-const LAST_EXPORT: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 
@@ -46,8 +47,8 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
     let Some(endpoint) = endpoint() else {
         return Ok(Exporter(None));
     };
-    for variable in PROTOCOLS {
-        if let Some(value) = setting(variable).filter(|value| value != "grpc") {
+    for variable in PROTOCOL_ENV_VARS {
+        if let Some(value) = env_var(variable).filter(|value| value != "grpc") {
             return Err(SpansError::Protocol { variable, value });
         }
     }
@@ -63,8 +64,8 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
         KeyValue::new("service.instance.id", instance.to_owned()),
     ]);
-    if setting("OTEL_SERVICE_NAME").is_none() {
-        resource = resource.with_service_name(SERVICE);
+    if env_var("OTEL_SERVICE_NAME").is_none() {
+        resource = resource.with_service_name(SERVICE_NAME);
     }
     // Sampler, queue and batch sizes come from the standard variables.
     let provider = SdkTracerProvider::builder()
@@ -72,19 +73,19 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
         .with_resource(resource.build())
         .build();
     // A second node in one process, in a test, shares the first one's.
-    drop(TRACER.set(provider.tracer(SERVICE)));
+    drop(TRACER.set(provider.tracer(SERVICE_NAME)));
     tracing::info!("spans are exported");
     Ok(Exporter(Some(provider)))
 }
 
 /// Where to; none if spans are off.
 fn endpoint() -> Option<String> {
-    let disabled = setting("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
-        || setting("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
-    ENDPOINTS.into_iter().find_map(setting).filter(|_| !disabled)
+    let disabled = env_var("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
+        || env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
+    ENDPOINT_ENV_VARS.into_iter().find_map(env_var).filter(|_| !disabled)
 }
 
-fn setting(variable: &str) -> Option<String> {
+fn env_var(variable: &str) -> Option<String> {
     std::env::var(variable).ok().filter(|value| !value.is_empty())
 }
 
@@ -92,7 +93,7 @@ impl Exporter {
     /// Sends what is left, for a short while. Blocking.
     pub fn stop(self) {
         if let Some(provider) = self.0
-            && let Err(error) = provider.shutdown_with_timeout(LAST_EXPORT)
+            && let Err(error) = provider.shutdown_with_timeout(SHUTDOWN_TIMEOUT)
         {
             tracing::debug!(%error, "the last spans were not exported");
         }
@@ -101,7 +102,7 @@ impl Exporter {
 
 /// The ids of a span, as they travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ids {
+pub struct TraceIds {
     /// Of the whole trace; not zero.
     pub trace: u128,
     /// Of the span; not zero.
@@ -116,9 +117,9 @@ pub struct Span(Option<Context>);
 
 impl Span {
     /// A span for something that somebody else asked for; `parent` is theirs.
-    pub fn received(
+    pub fn server(
         name: impl FnOnce() -> String,
-        parent: Option<Ids>,
+        parent: Option<TraceIds>,
         attributes: &[(&'static str, &'static str)],
     ) -> Self {
         if TRACER.get().is_none() {
@@ -145,16 +146,22 @@ impl Span {
     }
 
     /// A part of this span that is over: it went from the first to the second time.
-    pub fn past(&self, name: &'static str, from: Instant, to: Instant, attributes: Vec<(&'static str, String)>) {
+    pub fn record_child(
+        &self,
+        name: &'static str,
+        from: Instant,
+        to: Instant,
+        attributes: Vec<(&'static str, String)>,
+    ) {
         let (Some(parent), Some(tracer)) = (&self.0, TRACER.get()) else {
             return;
         };
         let builder = SpanBuilder::from_name(name)
             .with_kind(SpanKind::Internal)
-            .with_start_time(wall_clock(from))
+            .with_start_time(to_system_time(from))
             .with_attributes(attributes.into_iter().map(|(key, value)| KeyValue::new(key, value)));
         let mut span = tracer.build_with_context(builder, parent);
-        span.end_with_timestamp(wall_clock(to));
+        span.end_with_timestamp(to_system_time(to));
     }
 
     fn begin(builder: SpanBuilder, parent: &Context) -> Self {
@@ -168,11 +175,11 @@ impl Span {
     }
 
     /// Its ids; none while spans are off.
-    pub fn ids(&self) -> Option<Ids> {
+    pub fn ids(&self) -> Option<TraceIds> {
         let context = self.0.as_ref()?;
         let span = context.span();
         let ids = span.span_context();
-        Some(Ids {
+        Some(TraceIds {
             trace: u128::from_be_bytes(ids.trace_id().to_bytes()),
             span: u64::from_be_bytes(ids.span_id().to_bytes()),
             flags: ids.trace_flags().to_u8(),
@@ -187,16 +194,16 @@ impl Span {
     }
 
     /// It went wrong. `what` is a fixed word, never a text with a value in it.
-    pub fn fail(&self, what: &'static str) {
+    pub fn fail(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
-            context.span().set_attribute(KeyValue::new("error.type", what));
-            context.span().set_status(Status::error(what));
+            context.span().set_attribute(KeyValue::new("error.type", error_type));
+            context.span().set_status(Status::error(error_type));
         }
     }
 }
 
 /// The wall clock at `instant`, which is not long ago.
-fn wall_clock(instant: Instant) -> SystemTime {
+fn to_system_time(instant: Instant) -> SystemTime {
     let now = SystemTime::now();
     now.checked_sub(instant.elapsed()).unwrap_or(now)
 }

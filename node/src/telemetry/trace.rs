@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use confman_api::limits;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
-use super::spans::{Ids, Span};
+use super::spans::{Span, TraceIds};
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const CORRELATION_ID: HeaderName = HeaderName::from_static("x-correlation-id");
@@ -19,32 +19,35 @@ tokio::task_local! {
 #[derive(Clone)]
 pub struct Trace {
     /// Text of `ids`: `00-TRACE-SPAN-FLAGS` with the span of this node.
-    parent: String,
+    traceparent: String,
     correlation_id: Option<HeaderValue>,
     span: Span,
 }
 
 impl Trace {
     /// Continues the caller's trace, or begins one. `route` is a pattern, never a path.
-    pub fn of(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
-        let callers = headers.get(TRACEPARENT).and_then(|value| parse(value.to_str().ok()?));
-        let correlation_id = headers.get(CORRELATION_ID).filter(|value| is_usable(value)).cloned();
-        let span = Span::received(
+    pub fn from_headers(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
+        let caller_ids = headers.get(TRACEPARENT).and_then(|value| parse(value.to_str().ok()?));
+        let correlation_id = headers
+            .get(CORRELATION_ID)
+            .filter(|value| is_valid_correlation_id(value))
+            .cloned();
+        let span = Span::server(
             || format!("{method} {route}"),
-            callers,
+            caller_ids,
             &[("http.request.method", method), ("http.route", route)],
         );
-        let ids = span.ids().unwrap_or_else(|| Ids {
-            trace: callers.map_or_else(
+        let ids = span.ids().unwrap_or_else(|| TraceIds {
+            trace: caller_ids.map_or_else(
                 || u128::from(next_random()) << 64 | u128::from(next_random()),
                 |ids| ids.trace,
             ),
             span: next_random(),
-            flags: callers.map_or(0, |ids| ids.flags),
+            flags: caller_ids.map_or(0, |ids| ids.flags),
         });
-        let parent = traceparent(ids);
+        let traceparent = traceparent(ids);
         Self {
-            parent,
+            traceparent,
             correlation_id,
             span,
         }
@@ -67,7 +70,7 @@ impl Trace {
 
     /// 32 hex digits.
     pub fn id(&self) -> &str {
-        &self.parent[3..35]
+        &self.traceparent[3..35]
     }
 
     /// What the caller calls it; the trace id if it does not say.
@@ -82,23 +85,23 @@ impl Trace {
     }
 
     /// Adds `traceparent` and `X-Correlation-Id` to an answer.
-    pub fn answer(&self, headers: &mut HeaderMap) {
+    pub fn add_response_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
             headers.insert(CORRELATION_ID, value);
         }
-        if let Ok(value) = HeaderValue::from_str(&self.parent) {
+        if let Ok(value) = HeaderValue::from_str(&self.traceparent) {
             headers.insert(TRACEPARENT, value);
         }
     }
 }
 
 /// `00-TRACE-SPAN-FLAGS`, as it goes to another node.
-pub fn traceparent(ids: Ids) -> String {
+pub fn traceparent(ids: TraceIds) -> String {
     format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
 }
 
 /// Reads `00-TRACE-SPAN-FLAGS`; none for anything else, which is then ignored as the standard says.
-pub fn parse(text: &str) -> Option<Ids> {
+pub fn parse(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
     let is_hex = |text: &str, length: usize| {
@@ -106,11 +109,11 @@ pub fn parse(text: &str) -> Option<Ids> {
     };
     let well_formed =
         is_hex(version, 2) && version != "ff" && is_hex(trace, 32) && is_hex(span, 16) && is_hex(flags, 2);
-    let whole = version != "00" || parts.next().is_none();
-    if !well_formed || !whole {
+    let has_valid_length = version != "00" || parts.next().is_none();
+    if !well_formed || !has_valid_length {
         return None;
     }
-    let ids = Ids {
+    let ids = TraceIds {
         trace: u128::from_str_radix(trace, 16).ok()?,
         span: u64::from_str_radix(span, 16).ok()?,
         // Of the flags only "sampled" has a meaning that this version knows.
@@ -119,7 +122,7 @@ pub fn parse(text: &str) -> Option<Ids> {
     (ids.trace != 0 && ids.span != 0).then_some(ids)
 }
 
-fn is_usable(value: &HeaderValue) -> bool {
+fn is_valid_correlation_id(value: &HeaderValue) -> bool {
     !value.is_empty()
         && value.len() <= limits::CORRELATION_ID.value
         && value.as_bytes().iter().all(u8::is_ascii_graphic)
@@ -150,43 +153,43 @@ mod tests {
     const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
     #[test]
-    fn a_callers_trace_is_continued() {
+    fn caller_trace_is_continued() {
         let headers = HeaderMap::from_iter([
             (TRACEPARENT, HeaderValue::from_static(PARENT)),
             (CORRELATION_ID, HeaderValue::from_static("order-17")),
         ]);
-        let trace = Trace::of(&headers, "GET", "/");
+        let trace = Trace::from_headers(&headers, "GET", "/");
         assert_eq!(trace.id(), "4bf92f3577b34da6a3ce929d0e0e4736");
-        let mut answer = HeaderMap::new();
-        trace.answer(&mut answer);
-        assert_eq!(answer[CORRELATION_ID], "order-17");
-        let parent = answer[TRACEPARENT].to_str().expect("ASCII");
+        let mut response_headers = HeaderMap::new();
+        trace.add_response_headers(&mut response_headers);
+        assert_eq!(response_headers[CORRELATION_ID], "order-17");
+        let parent = response_headers[TRACEPARENT].to_str().expect("ASCII");
         assert!(parent.starts_with("00-4bf92f3577b34da6a3ce929d0e0e4736-") && parent.ends_with("-01"));
         assert_ne!(parent, PARENT, "this node's part is a span of its own");
     }
 
     #[test]
-    fn a_correlation_id_is_short_and_printable_or_ignored() {
+    fn invalid_correlation_id_is_ignored() {
         let long = "x".repeat(limits::CORRELATION_ID.value + 1);
         for bad in ["", "two words", "tab\there", "caf\u{e9}", &long] {
             let value = HeaderValue::from_bytes(bad.as_bytes()).expect("a header may carry it");
-            let trace = Trace::of(&HeaderMap::from_iter([(CORRELATION_ID, value)]), "GET", "/");
+            let trace = Trace::from_headers(&HeaderMap::from_iter([(CORRELATION_ID, value)]), "GET", "/");
             assert_eq!(trace.correlation_id(), trace.id(), "{bad:?}");
         }
         let longest = &long[1..];
         let value = HeaderValue::from_str(longest).expect("text");
-        let trace = Trace::of(&HeaderMap::from_iter([(CORRELATION_ID, value)]), "GET", "/");
+        let trace = Trace::from_headers(&HeaderMap::from_iter([(CORRELATION_ID, value)]), "GET", "/");
         assert_eq!(trace.correlation_id(), longest);
     }
 
     #[test]
-    fn ids_are_read_as_they_are_written() {
+    fn traceparent_round_trips() {
         let ids = parse(PARENT).expect("well formed");
         assert_eq!(traceparent(ids), PARENT);
     }
 
     #[test]
-    fn nonsense_is_ignored() {
+    fn malformed_traceparent_is_ignored() {
         let long = format!("{PARENT}-more");
         let bad = [
             "",
@@ -199,8 +202,8 @@ mod tests {
         for text in bad {
             assert_eq!(parse(text), None, "{text:?}");
         }
-        let first = Trace::of(&HeaderMap::new(), "GET", "/");
-        let second = Trace::of(&HeaderMap::new(), "GET", "/");
+        let first = Trace::from_headers(&HeaderMap::new(), "GET", "/");
+        let second = Trace::from_headers(&HeaderMap::new(), "GET", "/");
         assert_ne!(first.id(), second.id());
         assert_eq!(first.correlation_id(), first.id(), "a caller without an id gets one");
         assert_eq!(first.id().len(), 32);

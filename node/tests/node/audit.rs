@@ -4,20 +4,20 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use confman_core::access::Role;
-use confman_node::cli::audit::{Anchor, Finding, Verified, verify};
+use confman_node::cli::audit::{Anchor, VerifiedExport, VerifyError, verify};
 use confman_testing::alter::{edits, moves, rechained};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
-use crate::process::PROGRAM;
-use crate::status::running;
+use crate::http::{HttpRequest, HttpResponse};
+use crate::process::NODE_BINARY;
+use crate::status::start_admin_cluster;
 use crate::workflow::{APPS, publish};
 
 /// `/apps`, which the reader and the stranger read, and `/hidden`, which only the reader does: an admin of `/`.
-async fn site() -> Cluster {
-    let cluster = running(Settings::nodes(1)).await;
-    let courier = cluster.courier(0);
+async fn setup() -> Cluster {
+    let cluster = start_admin_cluster(Settings::nodes(1)).await;
+    let node_client = cluster.operator_client(0);
     let apps: &[(Role, &str)] = &[
         (Role::Viewer, "key:stranger"),
         (Role::Editor, "user:ada"),
@@ -25,49 +25,49 @@ async fn site() -> Cluster {
     ];
     cluster.declare(APPS, "/apps", apps).await;
     cluster.declare("secret", "/hidden", &apps[1..]).await;
-    publish(&cluster, &courier, "request-1", "colour", "\"blue\"").await;
+    publish(&cluster, &node_client, "request-1", "colour", "\"blue\"").await;
     let secret = cluster
         .stamper
         .submit("request-2", "ada", "secret", "codename", "\"x\"");
-    courier.submit(&secret).await.expect("ada may submit");
-    publish(&cluster, &courier, "request-3", "shape", "\"round\"").await;
+    node_client.submit(&secret).await.expect("ada may submit");
+    publish(&cluster, &node_client, "request-3", "shape", "\"round\"").await;
     cluster
 }
 
-fn audit(cluster: &Cluster, rest: &str, key: &str) -> Call {
+fn audit(cluster: &Cluster, rest: &str, key: &str) -> HttpRequest {
     cluster.api(0).with_key(key).get(&format!("/audit{rest}"))
 }
 
 async fn export(cluster: &Cluster, rest: &str, key: &str) -> Vec<String> {
-    let answer = audit(cluster, rest, key).header("accept", "application/jsonl").await;
-    answer.assert_status(200);
-    assert_eq!(answer.header("content-type"), "application/x-ndjson");
-    answer.text.lines().map(str::to_owned).collect()
+    let response = audit(cluster, rest, key).header("accept", "application/jsonl").await;
+    response.assert_status(200);
+    assert_eq!(response.header("content-type"), "application/x-ndjson");
+    response.text.lines().map(str::to_owned).collect()
 }
 
-fn verified(lines: &[String]) -> Result<Verified, Finding> {
+fn verify_lines(lines: &[String]) -> Result<VerifiedExport, VerifyError> {
     let text = lines.join("\n") + "\n";
     verify(text.as_bytes(), None)
 }
 
-fn actions(answer: &Answer) -> Vec<String> {
-    answer.assert_status(200);
-    let items = answer.json()["items"].as_array().expect("items").clone();
+fn actions(response: &HttpResponse) -> Vec<String> {
+    response.assert_status(200);
+    let items = response.json()["items"].as_array().expect("items").clone();
     let action = |event: &Value| event["action"].as_str().expect("an action").to_owned();
     items.iter().map(action).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_export_is_the_whole_chain_and_every_alteration_of_it_is_seen() {
-    let cluster = site().await;
+async fn export_verifies_and_every_alteration_is_detected() {
+    let cluster = setup().await;
     let lines = export(&cluster, "", &cluster.reader_key).await;
-    let whole = verified(&lines).expect("the export verifies");
+    let whole = verify_lines(&lines).expect("the export verifies");
     assert_eq!(
         (whole.events, whole.hidden, whole.has_end),
         (lines.len() as u64 - 2, 0, true)
     );
     for altered in edits(&lines).into_iter().chain(moves(&lines)) {
-        assert!(verified(&altered.lines).is_err(), "{} is not seen", altered.what);
+        assert!(verify_lines(&altered.lines).is_err(), "{} is not seen", altered.what);
     }
 
     let anchor = Anchor {
@@ -79,21 +79,24 @@ async fn an_export_is_the_whole_chain_and_every_alteration_of_it_is_seen() {
         verify(text.as_bytes(), Some(anchor))
     };
     assert!(with_anchor(&lines).is_ok());
-    let without_end = verified(&lines[..lines.len() - 2]).expect("what is there holds");
+    let without_end = verify_lines(&lines[..lines.len() - 2]).expect("what is there holds");
     assert!(!without_end.has_end, "and it says that more may have been there");
     let missing = with_anchor(&lines[..lines.len() - 2]);
-    assert!(matches!(missing, Err(Finding::BeforeHead { .. })), "{missing:?}");
+    assert!(matches!(missing, Err(VerifyError::BeforeHead { .. })), "{missing:?}");
     let mut edited = lines.clone();
     edited[1] = edited[1].replace("cluster.initialised", "namespace.created");
-    let anew = rechained(&edited);
-    assert!(verified(&anew).is_ok(), "a chain made anew holds");
-    let anew = with_anchor(&anew);
-    assert!(matches!(anew, Err(Finding::OtherHead { .. })), "{anew:?}");
+    let recomputed = rechained(&edited);
+    assert!(verify_lines(&recomputed).is_ok(), "a chain made anew holds");
+    let recomputed = with_anchor(&recomputed);
+    assert!(
+        matches!(recomputed, Err(VerifyError::OtherHead { .. })),
+        "{recomputed:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_may_not_read_everything_gets_stubs_that_verify_and_tell_nothing() {
-    let cluster = site().await;
+async fn partial_export_has_verifiable_stubs_that_leak_nothing() {
+    let cluster = setup().await;
     for (rest, key) in [
         ("/apps", &cluster.stranger_key),
         ("/apps", &cluster.reader_key),
@@ -101,7 +104,7 @@ async fn who_may_not_read_everything_gets_stubs_that_verify_and_tell_nothing() {
         ("?actor=user:bob", &cluster.reader_key),
     ] {
         let lines = export(&cluster, rest, key).await;
-        let partial = verified(&lines).expect("the partial export verifies");
+        let partial = verify_lines(&lines).expect("the partial export verifies");
         assert!(
             partial.hidden > 0 && partial.hidden < partial.events,
             "{rest}: {partial:?}"
@@ -113,19 +116,19 @@ async fn who_may_not_read_everything_gets_stubs_that_verify_and_tell_nothing() {
         assert!(text.contains("\"colour\""), "{rest}");
         for altered in moves(&lines).into_iter().chain(edits(&lines)) {
             assert!(
-                verified(&altered.lines).is_err(),
+                verify_lines(&altered.lines).is_err(),
                 "{rest}: {} is not seen",
                 altered.what
             );
         }
     }
-    let answer = audit(&cluster, "", &cluster.stranger_key).await;
-    assert_eq!(answer.status, 404);
+    let response = audit(&cluster, "", &cluster.stranger_key).await;
+    assert_eq!(response.status, 404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_trail_is_filtered_by_actor_key_action_request_and_time() {
-    let cluster = site().await;
+async fn trail_filters_by_actor_key_action_request_and_time() {
+    let cluster = setup().await;
     let key = &cluster.reader_key;
     for (rest, expected) in [
         (
@@ -155,9 +158,9 @@ async fn the_trail_is_filtered_by_actor_key_action_request_and_time() {
     let mut seen = Vec::new();
     let mut rest = "?order=oldest&actor=user:bob&limit=1".to_owned();
     loop {
-        let answer = audit(&cluster, &rest, key).await;
-        seen.extend(actions(&answer));
-        let Some(cursor) = answer.json()["pagination"]["nextCursor"].as_str().map(str::to_owned) else {
+        let response = audit(&cluster, &rest, key).await;
+        seen.extend(actions(&response));
+        let Some(cursor) = response.json()["pagination"]["nextCursor"].as_str().map(str::to_owned) else {
             break;
         };
         let foreign = audit(&cluster, &format!("?order=oldest&actor=user:ada&cursor={cursor}"), key).await;
@@ -175,17 +178,17 @@ async fn the_trail_is_filtered_by_actor_key_action_request_and_time() {
         "from is included"
     );
     let to = audit(&cluster, &format!("?to={at}"), key).await;
-    assert!(!to.of_items("id").contains(&last["id"]), "to is not");
+    assert!(!to.item_fields("id").contains(&last["id"]), "to is not");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn admins_of_the_root_have_the_chain_walked_on_a_node() {
-    let cluster = site().await;
-    let answer = audit(&cluster, ":verify?consistency=linearizable", &cluster.reader_key).await;
-    answer.assert_status(200);
-    let found = answer.json();
+async fn root_admin_can_verify_chain_on_node() {
+    let cluster = setup().await;
+    let response = audit(&cluster, ":verify?consistency=linearizable", &cluster.reader_key).await;
+    response.assert_status(200);
+    let found = response.json();
     let lines = export(&cluster, "", &cluster.reader_key).await;
-    let whole = verified(&lines).expect("the export verifies");
+    let whole = verify_lines(&lines).expect("the export verifies");
     assert_eq!(found["ok"], true);
     assert_eq!(found["complete"], true);
     assert_eq!(
@@ -193,58 +196,61 @@ async fn admins_of_the_root_have_the_chain_walked_on_a_node() {
         (Some(whole.events), Some(whole.events))
     );
     assert_eq!(found["head"]["hash"], whole.hash.to_string());
-    let refused = audit(&cluster, ":verify", &cluster.stranger_key).await;
-    refused.assert_status(404);
+    let rejected = audit(&cluster, ":verify", &cluster.stranger_key).await;
+    rejected.assert_status(404);
     let forged = audit(&cluster, ":verify?cursor=AAAA", &cluster.reader_key).await;
     forged.assert_field("cursor");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_line_says_which_line_is_wrong_and_what_it_cannot_tell() {
-    let cluster = site().await;
+async fn verify_command_reports_bad_line_and_possible_truncation() {
+    let cluster = setup().await;
     let lines = export(&cluster, "", &cluster.reader_key).await;
-    let (whole, cut) = (lines.join("\n") + "\n", lines[..4].join("\n") + "\n");
+    let (whole, truncated) = (lines.join("\n") + "\n", lines[..4].join("\n") + "\n");
     let edited = whole.replacen("user:bob", "user:eve", 1);
     let at = lines
         .iter()
         .position(|line| line.contains("\"principal\":\"user:bob\""))
         .expect("bob acts")
         + 1;
-    let (status, said) = run(&["audit", "verify", "-"], &whole);
+    let (status, output) = run(&["audit", "verify", "-"], &whole);
     assert!(
-        status == Some(0) && said.contains("verified") && !said.contains("note:"),
-        "{said}"
+        status == Some(0) && output.contains("verified") && !output.contains("note:"),
+        "{output}"
     );
-    let head = said
+    let head = output
         .lines()
         .find_map(|line| line.strip_prefix("head: "))
         .expect("the head is said")
         .to_owned();
-    let (status, said) = run(&["audit", "verify", "-", "--head", &head], &cut);
-    assert!(status == Some(1) && said.contains("has 3 events"), "{said}");
-    let (status, said) = run(&["audit", "verify", "-"], &cut);
+    let (status, output) = run(&["audit", "verify", "-", "--head", &head], &truncated);
+    assert!(status == Some(1) && output.contains("has 3 events"), "{output}");
+    let (status, output) = run(&["audit", "verify", "-"], &truncated);
     assert!(
-        status == Some(0) && said.contains("truncation cannot be excluded"),
-        "{said}"
+        status == Some(0) && output.contains("truncation cannot be excluded"),
+        "{output}"
     );
-    let (status, said) = run(&["audit", "verify", "-"], &edited);
+    let (status, output) = run(&["audit", "verify", "-"], &edited);
     let named = format!("line {at}: event evt_");
     assert!(
-        status == Some(1) && said.contains(&named) && said.contains("was altered"),
-        "{said}"
+        status == Some(1) && output.contains(&named) && output.contains("was altered"),
+        "{output}"
     );
-    let (status, said) = run(&["audit", "verify", "/no/such/file"], "");
-    assert!(status == Some(1) && said.contains("cannot be opened"), "{said}");
+    let (status, output) = run(&["audit", "verify", "/no/such/file"], "");
+    assert!(status == Some(1) && output.contains("cannot be opened"), "{output}");
     let (status, _) = run(&["audit", "verify", "-", "--head", "0:sha256:00"], "");
     assert_eq!(status, Some(2), "a head must be one");
     let endless = format!("{}\n{}", lines[0], "x".repeat(2 << 20));
-    let (status, said) = run(&["audit", "verify", "-"], &endless);
-    assert!(status == Some(1) && said.contains("line 2 is longer than"), "{said}");
+    let (status, output) = run(&["audit", "verify", "-"], &endless);
+    assert!(
+        status == Some(1) && output.contains("line 2 is longer than"),
+        "{output}"
+    );
 }
 
 /// Runs the program with `input`; its status and all that it printed.
 fn run(arguments: &[&str], input: &str) -> (Option<i32>, String) {
-    let mut command = Command::new(PROGRAM);
+    let mut command = Command::new(NODE_BINARY);
     command.args(arguments).stdin(Stdio::piped());
     let mut child = command
         .stdout(Stdio::piped())
@@ -256,6 +262,6 @@ fn run(arguments: &[&str], input: &str) -> (Option<i32>, String) {
     let _ = standard_input.write_all(input.as_bytes());
     drop(standard_input);
     let output = child.wait_with_output().expect("the program ends");
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.code(), String::from_utf8(said).expect("text"))
+    let printed = [output.stdout, output.stderr].concat();
+    (output.status.code(), String::from_utf8(printed).expect("text"))
 }

@@ -11,33 +11,33 @@ use confman_core::ids::NamespacePath;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::http::{Api, typed_client};
-use crate::identity::{Tokens, cluster};
-use crate::views::Tree;
-use crate::writing::Dev;
+use crate::http::{ApiClient, typed_client};
+use crate::identity::{TokenIssuer, cluster};
+use crate::views::AppsTree;
+use crate::writing::DevNode;
 
 fn schema(properties: &Value) -> Value {
     json!({"inline": json!({"properties": properties}).to_string()})
 }
 
-async fn put(dev: &Dev, path: &str, value: impl serde::Serialize) {
+async fn put(dev: &DevNode, path: &str, value: impl serde::Serialize) {
     dev.api.put(&format!("/config{path}"), value).await.assert_status(200);
 }
 
-async fn approve_latest(approver: &Api) {
+async fn approve_latest(approver: &ApiClient) {
     let page = approver.get("/publish-requests").await.json();
     let request = &page["items"][0];
     let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an ID"));
-    let answer = approver.post(&path, json!({"digest": request["digest"]})).await;
-    assert_eq!(answer.json()["state"], "Published", "{}", answer.text);
+    let response = approver.post(&path, json!({"digest": request["digest"]})).await;
+    assert_eq!(response.json()["state"], "Published", "{}", response.text);
 }
 
 /// The `change` of each direct write of `key`, oldest first, without version numbers and digests.
-async fn changes(dev: &Dev, key: &str) -> Value {
+async fn changes(dev: &DevNode, key: &str) -> Value {
     let query = format!("/audit?values=true&order=oldest&action=config.unreviewed&key={key}");
     let page = dev.api.get(&query).await;
     page.assert_status(200);
-    let mut changes = page.of_items("change");
+    let mut changes = page.item_fields("change");
     for change in &mut changes {
         let fields = change.as_object_mut().expect("an object");
         fields.retain(|name, _| !name.ends_with("Version") && !name.ends_with("Digest"));
@@ -46,11 +46,11 @@ async fn changes(dev: &Dev, key: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writes_and_deletions_show_their_values_including_null_and_binary() {
-    let dev = Dev::start().await;
+async fn writes_and_deletions_show_null_and_binary_values() {
+    let dev = DevNode::start().await;
     put(&dev, "/rate", 500).await;
     put(&dev, "/rate", Value::Null).await;
-    let binary = dev.api.call(Method::PUT, "/config/rate");
+    let binary = dev.api.request(Method::PUT, "/config/rate");
     binary.body("application/octet-stream", [255]).await.assert_status(200);
     dev.api.delete("/config/rate").await.assert_status(200);
     put(&dev, "/rate", "again").await;
@@ -65,8 +65,8 @@ async fn writes_and_deletions_show_their_values_including_null_and_binary() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviewed_change_set_shows_values_when_it_is_published_and_undone() {
-    let tokens = Tokens::new();
+async fn change_set_shows_values_when_published_and_undone() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
     let created = ada.put("/namespaces/app", json!({"governance": {}})).await;
@@ -105,22 +105,22 @@ async fn reviewed_change_set_shows_values_when_it_is_published_and_undone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn schema_and_draft_events_gain_only_the_actor_type() {
-    let dev = Dev::start().await;
-    dev.namespace("/shop", json!({"inherit": true})).await;
+async fn schema_and_draft_events_gain_only_actor_type() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/shop", json!({"inherit": true})).await;
     dev.api.put("/schemas/shop", json!({})).await.assert_status(200);
     dev.api.put("/drafts/shop/rate", 1).await.assert_status(200);
     dev.api.delete("/drafts/shop/rate").await.assert_status(204);
     let plain = dev.api.get("/audit/shop").await;
-    assert_eq!(plain.of_items("action").len(), 4);
+    assert_eq!(plain.item_fields("action").len(), 4);
     let with_values = dev.api.get("/audit/shop?values=true").await;
     assert_eq!(with_values.text.replace("\"type\":\"service\",", ""), plain.text);
     assert_ne!(with_values.text, plain.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn page_without_values_has_only_the_hashed_fields() {
-    let dev = Dev::start().await;
+async fn page_without_values_has_only_hashed_fields() {
+    let dev = DevNode::start().await;
     put(&dev, "/rate", 500).await;
     let plain = dev.api.get("/audit").await;
     let events: Result<Vec<AuditEvent>, _> = serde_json::from_value(plain.json()["items"].clone());
@@ -131,9 +131,9 @@ async fn page_without_values_has_only_the_hashed_fields() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn secret_versions_are_masked() {
-    let dev = Dev::start().await;
+    let dev = DevNode::start().await;
     let schema = schema(&json!({"token": {"x-confman-encrypted": true}, "pin": {"x-confman-sensitive": true}}));
-    dev.namespace("/vault", json!({"inherit": true, "schema": schema}))
+    dev.create_namespace("/vault", json!({"inherit": true, "schema": schema}))
         .await;
     let expected = json!([
         {"newValueOmitted": "secret"},
@@ -147,8 +147,8 @@ async fn secret_versions_are_masked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn secret_versions_stay_masked_after_the_schema_is_removed() {
-    let tokens = Tokens::new();
+async fn secret_versions_stay_masked_after_schema_removal() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
     let schema = schema(&json!({"pin": {"x-confman-sensitive": true}}));
@@ -161,12 +161,12 @@ async fn secret_versions_stay_masked_after_the_schema_is_removed() {
     removal.assert_status(202);
     approve_latest(&bob).await;
     let page = ada.get("/audit/app?values=true&action=config.published").await;
-    assert_eq!(page.of_items("change")[0]["newValueOmitted"], "secret");
+    assert_eq!(page.item_fields("change")[0]["newValueOmitted"], "secret");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn typed_client_reads_values_exactly_and_keeps_the_hashed_event() {
-    let dev = Dev::start().await;
+async fn typed_client_preserves_values_and_hashed_event() {
+    let dev = DevNode::start().await;
     put(&dev, "/rate", Value::Null).await;
     put(&dev, "/rate", json!({"a": [0.1, 9_007_199_254_740_991_u64]})).await;
     let url = format!("http://{}", dev.node.addresses().http);
@@ -193,10 +193,10 @@ async fn typed_client_reads_values_exactly_and_keeps_the_hashed_event() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn plain_versions_are_masked_once_a_schema_marks_the_key_secret() {
-    let dev = Dev::start().await;
+async fn plain_versions_are_masked_once_key_becomes_secret() {
+    let dev = DevNode::start().await;
     for path in ["/shop", "/shop/eu", "/shop-two"] {
-        dev.namespace(path, json!({"inherit": true})).await;
+        dev.create_namespace(path, json!({"inherit": true})).await;
     }
     for path in ["/shop/own", "/shop/inherited", "/shop/public"] {
         put(&dev, path, "hunter1").await;
@@ -214,9 +214,9 @@ async fn plain_versions_are_masked_once_a_schema_marks_the_key_secret() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_dropped_by_retention_are_marked_expired() {
-    let dev = Dev::start().await;
+    let dev = DevNode::start().await;
     let governance = json!({"inherit": true, "historyRetention": {"versions": 2, "days": 0}});
-    dev.namespace("/shop", governance).await;
+    dev.create_namespace("/shop", governance).await;
     put(&dev, "/shop/rate", 1).await;
     dev.api.delete("/config/shop/rate").await.assert_status(200);
     for value in 2..=4 {
@@ -233,8 +233,8 @@ async fn versions_dropped_by_retention_are_marked_expired() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn large_values_end_a_page_early_and_no_event_is_lost() {
-    let dev = Dev::start().await;
+async fn large_values_shorten_pages_without_losing_events() {
+    let dev = DevNode::start().await;
     for digit in 1..=6 {
         put(&dev, "/big", digit.to_string().repeat(1_000_000)).await;
     }
@@ -258,24 +258,24 @@ async fn large_values_end_a_page_early_and_no_event_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_come_from_the_namespace_of_each_event_and_need_its_viewer_role() {
-    let tree = Tree::new().await;
+async fn values_require_viewer_role_in_event_namespace() {
+    let tree = AppsTree::new().await;
     let page = tree.cluster.api(0).get("/audit/apps?values=true&key=colour").await;
     page.assert_status(200);
-    let changes = page.of_items("change");
+    let changes = page.item_fields("change");
     let values: Vec<_> = changes.iter().map(|change| &change["newValue"]).collect();
     assert_eq!(values, ["red", "blue"]);
     tree.get("/audit/apps?values=true", "*/*").await.assert_status(404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn export_with_values_is_refused() {
-    let dev = Dev::start().await;
+async fn export_with_values_is_rejected() {
+    let dev = DevNode::start().await;
     let export = |query: &str| dev.api.get(query).header("accept", "application/x-ndjson");
-    let refused = export("/audit?values=true").await;
-    refused.assert_problem(ProblemType::InvalidParameter);
-    refused.assert_field("values");
-    assert!(refused.text.contains("export"), "{}", refused.text);
+    let rejected = export("/audit?values=true").await;
+    rejected.assert_problem(ProblemType::InvalidParameter);
+    rejected.assert_field("values");
+    assert!(rejected.text.contains("export"), "{}", rejected.text);
     assert_eq!(export("/audit?values=false").await.text, export("/audit").await.text);
     dev.api.get("/audit?values=yes").await.assert_field("values");
 }

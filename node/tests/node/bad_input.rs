@@ -3,11 +3,11 @@
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::raw;
+use crate::http::send_raw;
 use crate::workflow::APPS;
 
 /// Method, path, what type of problem, which field.
-const READS: &[(&str, &str, &str)] = &[
+const INVALID_READS: &[(&str, &str, &str)] = &[
     ("/api/v1/config/apps/../secret", "invalid-path", "path"),
     ("/api/v1/config/apps//key", "invalid-path", "path"),
     ("/api/v1/config/apps%252Fkey/x", "invalid-path", "path"),
@@ -56,7 +56,7 @@ const READS: &[(&str, &str, &str)] = &[
 ];
 
 /// Media type, body, type of problem, field.
-const WRITES: &[(&str, &str, &str, &str)] = &[
+const INVALID_WRITES: &[(&str, &str, &str, &str)] = &[
     ("application/json", "{", "invalid-body", "value"),
     ("application/json", "", "invalid-body", "value"),
     ("application/json", "18446744073709551617", "invalid-body", "value"),
@@ -71,37 +71,37 @@ const WRITES: &[(&str, &str, &str, &str)] = &[
     ("text/html", "<b>", "unsupported-media-type", "Content-Type"),
 ];
 
-async fn site() -> Cluster {
+async fn setup() -> Cluster {
     crate::catch_up::cluster(Settings::nodes(1)).await
 }
 
-pub(crate) async fn events(cluster: &Cluster) -> usize {
-    cluster.api(0).get("/audit/apps").await.of_items("id").len()
+pub(crate) async fn audit_event_count(cluster: &Cluster) -> usize {
+    cluster.api(0).get("/audit/apps").await.item_fields("id").len()
 }
 
 /// Sends a request line as it is: clients like to tidy paths up.
 fn raw_get(cluster: &Cluster, path: &str) -> (u16, serde_json::Value) {
     let key = &cluster.reader_key;
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\nconnection: close\r\n\r\n");
-    parse(&raw(&cluster.http_address(0), request.as_bytes()))
+    parse_raw_response(&send_raw(&cluster.http_address(0), request.as_bytes()))
 }
 
-pub(crate) fn parse(answer: &str) -> (u16, serde_json::Value) {
-    let status = answer
+pub(crate) fn parse_raw_response(response: &str) -> (u16, serde_json::Value) {
+    let status = response
         .split(' ')
         .nth(1)
         .and_then(|status| status.parse().ok())
         .unwrap_or(0);
-    let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
+    let body = response.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     let body = body.trim_start_matches(|letter: char| letter != '{');
     let end = body.rfind('}').map_or(0, |end| end + 1);
     (status, serde_json::from_str(&body[..end]).unwrap_or_default())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_read_names_its_field() {
-    let cluster = site().await;
-    for (path, kind, field) in READS {
+async fn invalid_read_reports_offending_field() {
+    let cluster = setup().await;
+    for (path, kind, field) in INVALID_READS {
         let (status, problem) = raw_get(&cluster, path);
         let uri = format!("https://confman.io/problems/{kind}");
         assert_eq!(
@@ -134,8 +134,8 @@ async fn a_wrong_read_names_its_field() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unknown_routes_and_wrong_methods_are_problems_too() {
-    let cluster = site().await;
+async fn unknown_route_and_wrong_method_return_problems() {
+    let cluster = setup().await;
     for path in [
         "/",
         "/api",
@@ -152,18 +152,18 @@ async fn unknown_routes_and_wrong_methods_are_problems_too() {
         assert!(problem["type"].is_string(), "{path}: {status}");
     }
     for method in [Method::POST, Method::OPTIONS, Method::TRACE] {
-        let answer = cluster.api(0).call(method.clone(), "/config/apps/colour").await;
-        assert_eq!(answer.status, 405, "{method}");
-        assert!(answer.header("allow").contains("GET"), "{method}");
+        let response = cluster.api(0).request(method.clone(), "/config/apps/colour").await;
+        assert_eq!(response.status, 405, "{method}");
+        assert!(response.header("allow").contains("GET"), "{method}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_write_changes_nothing() {
-    let cluster = site().await;
-    let before = events(&cluster).await;
-    let put = || cluster.api(0).call(Method::PUT, "/config/apps/colour");
-    for (media_type, body, kind, field) in WRITES {
+async fn invalid_write_changes_nothing() {
+    let cluster = setup().await;
+    let before = audit_event_count(&cluster).await;
+    let put = || cluster.api(0).request(Method::PUT, "/config/apps/colour");
+    for (media_type, body, kind, field) in INVALID_WRITES {
         let problem = put().body(media_type, *body).await.problem();
         let (uri, shown) = (
             format!("https://confman.io/problems/{kind}"),
@@ -187,12 +187,12 @@ async fn a_wrong_write_changes_nothing() {
     no_digest.assert_field("If-Match");
     let status = cluster.api(0).put_text("/config/apps", "x").await.status;
     assert!((400..500).contains(&status), "a namespace is no key: {status}");
-    assert_eq!(events(&cluster).await, before, "nothing was written");
+    assert_eq!(audit_event_count(&cluster).await, before, "nothing was written");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_chunked_body_over_the_limit_and_a_large_header_are_refused() {
-    let cluster = site().await;
+async fn oversized_chunked_body_and_headers_are_rejected() {
+    let cluster = setup().await;
     let key = &cluster.reader_key;
     let mut request = format!(
         "PUT /api/v1/config/apps/colour HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\nconnection: close\r\n\
@@ -205,26 +205,29 @@ async fn a_chunked_body_over_the_limit_and_a_large_header_are_refused() {
         request.extend_from_slice(b"\r\n");
     }
     request.extend_from_slice(b"0\r\n\r\n");
-    let (status, problem) = parse(&raw(&cluster.http_address(0), &request));
+    let (status, problem) = parse_raw_response(&send_raw(&cluster.http_address(0), &request));
     assert_eq!((status, &problem["field"]), (413, &"body".into()), "{problem}");
 
     let long = "y".repeat(20_000);
     let request = format!("GET /health HTTP/1.1\r\nhost: x\r\nx-long: {long}\r\nconnection: close\r\n\r\n");
-    let (status, problem) = parse(&raw(&cluster.http_address(0), request.as_bytes()));
+    let (status, problem) = parse_raw_response(&send_raw(&cluster.http_address(0), request.as_bytes()));
     assert_eq!((status, &problem["limit"]), (431, &"16384 bytes".into()), "{problem}");
     let lines = "x-one: 1\r\n".repeat(80);
     let request = format!("GET /health HTTP/1.1\r\nhost: x\r\n{lines}connection: close\r\n\r\n");
-    let (status, problem) = parse(&raw(&cluster.http_address(0), request.as_bytes()));
+    let (status, problem) = parse_raw_response(&send_raw(&cluster.http_address(0), request.as_bytes()));
     assert_eq!((status, &problem["limit"]), (431, &"64 lines".into()), "{problem}");
     for nonsense in ["GET\r\n\r\n", "GET / HTTP/9.9\r\n\r\n", "\u{16}\u{3}\u{1}"] {
-        let answer = raw(&cluster.http_address(0), nonsense.as_bytes());
-        assert!(answer.is_empty() || answer.contains("400"), "{nonsense:?}: {answer}");
+        let response = send_raw(&cluster.http_address(0), nonsense.as_bytes());
+        assert!(
+            response.is_empty() || response.contains("400"),
+            "{nonsense:?}: {response}"
+        );
     }
     cluster.wait_ready(0).await;
 }
 
 /// What is refused before its body was read: the route, the key, the length.
-const UNREAD: &[(&str, &str, u16)] = &[
+const EARLY_REJECTIONS: &[(&str, &str, u16)] = &[
     ("/nowhere", "", 404),
     ("/api/v1/config/apps/colour", "x-api-key: wrong\r\n", 401),
     ("/api/v1/config/apps/colour", "", 401),
@@ -232,26 +235,30 @@ const UNREAD: &[(&str, &str, u16)] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_sends_before_it_listens_hears_why_it_was_refused() {
-    let cluster = site().await;
+async fn early_rejection_reaches_client_still_sending_body() {
+    let cluster = setup().await;
     let key = format!("x-api-key: {}\r\n", cluster.reader_key);
     let body = vec![b'x'; 8_000_000];
-    for (path, headers, status) in UNREAD {
+    for (path, headers, status) in EARLY_REJECTIONS {
         let headers = headers.replace("KEY", &key);
         let length = body.len();
         let head = format!("PUT {path} HTTP/1.1\r\nhost: x\r\n{headers}content-length: {length}\r\n\r\n");
         // Without `connection: close`: the connection is still good for the next request.
         let mut request = [head.as_bytes(), body.as_slice()].concat();
         request.extend_from_slice(b"GET /health HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
-        let answers = raw(&cluster.http_address(0), &request);
-        assert_eq!(parse(&answers).0, *status, "{path} {headers}: {answers}");
-        assert!(answers.contains("HTTP/1.1 200"), "{path} {headers}: {answers}");
+        let responses = send_raw(&cluster.http_address(0), &request);
+        assert_eq!(
+            parse_raw_response(&responses).0,
+            *status,
+            "{path} {headers}: {responses}"
+        );
+        assert!(responses.contains("HTTP/1.1 200"), "{path} {headers}: {responses}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_couriers_bodies_are_checked_too() {
-    let cluster = site().await;
+async fn invalid_operator_request_bodies_are_rejected() {
+    let cluster = setup().await;
     let body = cluster.stamper.submit("request-1", "ada", APPS, "colour", "1");
     let valid = serde_json::to_value(&body).expect("commands serialise");
     let mut unknown = valid.clone();
@@ -270,11 +277,11 @@ async fn the_couriers_bodies_are_checked_too() {
     }
     let mut forged = body.clone();
     forged.requester.signature[0] ^= 1;
-    let refused = cluster
-        .courier(0)
+    let rejected = cluster
+        .operator_client(0)
         .submit(&forged)
         .await
         .expect_err("a forged stamp is refused");
-    let problem = refused.problem().expect("the node answers");
+    let problem = rejected.problem().expect("the node answers");
     assert_eq!(problem.type_uri, "https://confman.io/problems/invalid-stamp");
 }

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
-use crate::recovery::{back_up, confman_node, folder_url, new_cluster, start, text};
-use crate::status::running;
-use crate::streams::Request;
+use crate::recovery::{back_up, file_url, new_cluster, output_text, run_node_command, start};
+use crate::status::start_admin_cluster;
+use crate::streams::WatchRequest;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
@@ -19,11 +19,11 @@ const ENCRYPTED: &str = "canary-kestrel-7f3a";
 /// Kept as it is, shown to who reads the key alone.
 const SENSITIVE: &str = "canary-merlin-19be";
 /// Refused by the schema, each under one of the keys above.
-const REFUSED: [&str; 2] = ["canary-hobby-c0d4", "canary-harrier-5e11"];
+const REJECTED: [&str; 2] = ["canary-hobby-c0d4", "canary-harrier-5e11"];
 
-async fn site() -> Cluster {
+async fn setup() -> Cluster {
     let mut cluster = Cluster::prepare(Settings::nodes(1).direct_writes().early_snapshots());
-    seal_with(&cluster, "first", 7);
+    set_encryption_key(&cluster, "first", 7);
     cluster.start_node(0);
     let cluster = cluster.ready(|_| {}).await;
     cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
@@ -31,13 +31,13 @@ async fn site() -> Cluster {
 }
 
 /// Gives the nodes of `cluster` one sealing key, which has 32 times this byte.
-fn seal_with(cluster: &Cluster, name: &str, byte: u8) {
+fn set_encryption_key(cluster: &Cluster, name: &str, byte: u8) {
     let key = base64::engine::general_purpose::STANDARD.encode([byte; 32]);
-    std::fs::write(cluster.sealing_keys(), format!("{name}:{key}\n")).expect("the key can be written");
+    std::fs::write(cluster.encryption_keys_path(), format!("{name}:{key}\n")).expect("the key can be written");
 }
 
 /// A namespace whose schema makes secrets of its keys.
-async fn vault(cluster: &Cluster, path: &str, workflow: Value) {
+async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
     let schema = json!({"properties": {
         "sealed": {"x-confman-encrypted": true, "type": "string", "pattern": "^canary-kestrel"},
         "masked": {"x-confman-sensitive": true, "type": "string", "pattern": "^canary-merlin"},
@@ -48,11 +48,11 @@ async fn vault(cluster: &Cluster, path: &str, workflow: Value) {
 }
 
 /// Whether a file below `folder` has these bytes.
-fn on_disk(folder: &Path, bytes: &[u8]) -> bool {
-    let entries = std::fs::read_dir(folder).expect("the folder can be read");
+fn is_on_disk(dir: &Path, bytes: &[u8]) -> bool {
+    let entries = std::fs::read_dir(dir).expect("the folder can be read");
     entries.map(|entry| entry.expect("an entry").path()).any(|path| {
         if path.is_dir() {
-            return on_disk(&path, bytes);
+            return is_on_disk(&path, bytes);
         }
         contains(&std::fs::read(&path).unwrap_or_default(), bytes)
     })
@@ -62,10 +62,10 @@ fn contains(content: &[u8], bytes: &[u8]) -> bool {
     content.windows(bytes.len()).any(|window| window == bytes)
 }
 
-fn tell_nothing(outputs: &[(String, String)]) {
+fn assert_no_secrets(outputs: &[(String, String)]) {
     for (output, text) in outputs {
         assert!(!text.is_empty(), "{output} says something");
-        for secret in [ENCRYPTED, SENSITIVE, REFUSED[0], REFUSED[1]] {
+        for secret in [ENCRYPTED, SENSITIVE, REJECTED[0], REJECTED[1]] {
             assert!(!text.contains(secret), "{output} tells {secret}: {text}");
             let coded = base64::engine::general_purpose::STANDARD.encode(secret);
             assert!(
@@ -77,18 +77,18 @@ fn tell_nothing(outputs: &[(String, String)]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_one() {
-    let cluster = site().await;
+async fn secrets_never_leak_into_outputs_or_files() {
+    let cluster = setup().await;
     let api = cluster.api(0);
     let open = json!({"requireApproval": false, "minApprovers": 1});
     let reviewed = json!({"requireApproval": true, "minApprovers": 1});
-    vault(&cluster, "/apps/open", open).await;
-    vault(&cluster, "/apps/reviewed", reviewed).await;
+    create_vault(&cluster, "/apps/open", open).await;
+    create_vault(&cluster, "/apps/reviewed", reviewed).await;
     let watched = "/apps?recursive=true&types=values,workflow,governance&values=true";
-    let (mut stream, _) = Request::new(&cluster, watched).open(&cluster).await;
+    let (mut stream, _) = WatchRequest::new(&cluster, watched).open(&cluster).await;
 
     let mut outputs: Vec<(String, String)> = Vec::new();
-    for (key, secret, wrong) in [("sealed", ENCRYPTED, REFUSED[0]), ("masked", SENSITIVE, REFUSED[1])] {
+    for (key, secret, wrong) in [("sealed", ENCRYPTED, REJECTED[0]), ("masked", SENSITIVE, REJECTED[1])] {
         let path = format!("/config/apps/open/{key}");
         for secret in [format!("{secret}-first"), secret.to_owned()] {
             let written = api.put(&path, secret).await;
@@ -106,9 +106,9 @@ async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_o
         assert_eq!(again.json()["sensitive"], true, "{}", again.text);
         outputs.push((format!("request for the {key} that is live"), again.text));
         // Refused by the schema, by the precondition, and for want of approval.
-        let refused = api.put(&path, wrong).await;
-        refused.assert_status(422);
-        outputs.push((format!("violation of {key}"), refused.text));
+        let rejected = api.put(&path, wrong).await;
+        rejected.assert_status(422);
+        outputs.push((format!("violation of {key}"), rejected.text));
         let direct = api.put(&format!("/config/apps/reviewed/{key}"), secret).await;
         direct.assert_status(409);
         outputs.push((format!("direct write of {key}"), direct.text));
@@ -145,32 +145,32 @@ async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_o
     let metrics = scrape(&cluster, 0).await;
     outputs.push(("metrics".to_owned(), metrics.expect("an answer").text));
     // The four writes and the two submissions, whatever else is told.
-    let mut told = 0;
-    while told < 6 {
+    let mut received = 0;
+    while received < 6 {
         let event = stream.next().await.expect("the stream goes on");
-        told += 1;
+        received += 1;
         outputs.push(("watch".to_owned(), event.data.to_string()));
     }
     outputs.push(("log".to_owned(), cluster.log(0)));
-    tell_nothing(&outputs);
+    assert_no_secrets(&outputs);
     // Log, state and snapshots; what is only sensitive is there, which shows that the search finds what there is.
-    let folder = cluster.data_folder(0);
+    let dir = cluster.data_dir(0);
     eventually("the state is on disk", async || {
-        on_disk(&folder, SENSITIVE.as_bytes()).then_some(()).ok_or("not yet")
+        is_on_disk(&dir, SENSITIVE.as_bytes()).then_some(()).ok_or("not yet")
     })
     .await;
-    for secret in [ENCRYPTED, REFUSED[0]] {
-        assert!(!on_disk(&folder, secret.as_bytes()), "{secret} is on disk");
+    for secret in [ENCRYPTED, REJECTED[0]] {
+        assert!(!is_on_disk(&dir, secret.as_bytes()), "{secret} is on disk");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_has_no_secret_and_what_is_restored_from_it_opens_with_the_same_key_only() {
+async fn backup_stays_encrypted_and_needs_original_key() {
     let backups = tempfile::tempdir().expect("a temporary folder");
-    let place = folder_url(backups.path());
+    let backup_url = file_url(backups.path());
     let settings = Settings::nodes(1).direct_writes();
-    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
-    vault(&old, "/vault", json!({"requireApproval": false, "minApprovers": 1})).await;
+    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
+    create_vault(&old, "/vault", json!({"requireApproval": false, "minApprovers": 1})).await;
     // One version in the snapshot, and one in the log behind it.
     for when in ["early", "late"] {
         for (key, secret) in [("sealed", ENCRYPTED), ("masked", SENSITIVE)] {
@@ -183,36 +183,36 @@ async fn a_backup_has_no_secret_and_what_is_restored_from_it_opens_with_the_same
         }
     }
     let backup = back_up(&old).await;
-    let folder = backups.path().join(old.id.as_str()).join(backup.name);
-    assert!(!on_disk(&folder, ENCRYPTED.as_bytes()), "the backup tells a secret");
+    let dir = backups.path().join(old.id.as_str()).join(backup.name);
+    assert!(!is_on_disk(&dir, ENCRYPTED.as_bytes()), "the backup tells a secret");
     for part in ["snapshot", "log"] {
         // What is only sensitive is there, which shows that the search finds what there is.
-        let content = std::fs::read(folder.join(part)).map(|bytes| contains(&bytes, SENSITIVE.as_bytes()));
-        let is_there = content.unwrap_or_else(|_| on_disk(&folder.join(part), SENSITIVE.as_bytes()));
+        let content = std::fs::read(dir.join(part)).map(|bytes| contains(&bytes, SENSITIVE.as_bytes()));
+        let is_there = content.unwrap_or_else(|_| is_on_disk(&dir.join(part), SENSITIVE.as_bytes()));
         assert!(is_there, "{part}");
     }
 
     let mut new = new_cluster();
-    let restored = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-    assert!(restored.status.success(), "{}", text(&restored));
+    let restored = run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]);
+    assert!(restored.status.success(), "{}", output_text(&restored));
     start(&mut new).await;
-    let answer = async |part: &str| {
-        let answer = new.api(0).get("/config/vault/sealed").await.text;
-        answer.contains(part).then_some(()).ok_or(answer)
+    let response = async |part: &str| {
+        let response = new.api(0).get("/config/vault/sealed").await.text;
+        response.contains(part).then_some(()).ok_or(response)
     };
-    for (name, said) in [
+    for (name, expected_error) in [
         ("second", "is not among the sealing keys"),
         (
             "first",
             "it was encrypted with a different sealing key of the same name",
         ),
     ] {
-        seal_with(&new, name, 8);
-        eventually("another key does not open it", async || answer(said).await).await;
+        set_encryption_key(&new, name, 8);
+        eventually("another key does not open it", async || response(expected_error).await).await;
     }
-    std::fs::copy(old.sealing_keys(), new.sealing_keys()).expect("the keys can be copied");
+    std::fs::copy(old.encryption_keys_path(), new.encryption_keys_path()).expect("the keys can be copied");
     eventually("the same key opens it", async || {
-        answer("canary-kestrel-7f3a-late").await
+        response("canary-kestrel-7f3a-late").await
     })
     .await;
 }

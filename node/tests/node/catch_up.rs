@@ -8,14 +8,14 @@ use confman_core::access::Role;
 use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Answer;
+use crate::http::HttpResponse;
 use crate::metrics::{metric, wait_metric};
-use crate::process::PROGRAM;
+use crate::process::NODE_BINARY;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Writes `key` directly, whatever comes of it.
-pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> Answer {
+pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> HttpResponse {
     cluster.api(index).put_text(&format!("/config/apps/{key}"), text).await
 }
 
@@ -34,7 +34,7 @@ pub(crate) async fn cluster(settings: Settings) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lagging_node_catches_up_from_the_log() {
+async fn lagging_node_catches_up_from_log() {
     let mut cluster = cluster(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.kill(follower);
@@ -52,7 +52,7 @@ async fn a_lagging_node_catches_up_from_the_log() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lagging_node_catches_up_from_a_snapshot_when_the_log_is_purged() {
+async fn lagging_node_installs_snapshot_when_log_is_purged() {
     let mut cluster = cluster(Settings::nodes(3).early_snapshots()).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.kill(follower);
@@ -89,7 +89,7 @@ async fn a_lagging_node_catches_up_from_a_snapshot_when_the_log_is_purged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_to_another_node_sees_the_write_before_it() {
+async fn write_on_follower_sees_preceding_write_on_leader() {
     let cluster = Cluster::running(Settings::nodes(3).direct_writes()).await;
     cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
@@ -108,8 +108,8 @@ async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
 }
 
 /// Changes a byte in each snapshot of a data folder, and none in its state.
-fn damage_snapshots(folder: &Path) {
-    for snapshot in fs::read_dir(folder.join("snapshots")).expect("there are snapshots") {
+fn corrupt_snapshots(dir: &Path) {
+    for snapshot in fs::read_dir(dir.join("snapshots")).expect("there are snapshots") {
         let path = snapshot.expect("it can be listed").path().join("files/CURRENT");
         let file = fs::File::options().write(true).open(path).expect("it is there");
         file.write_all_at(b"?", 0).expect("it can be written");
@@ -117,7 +117,7 @@ fn damage_snapshots(folder: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_whose_snapshot_is_damaged_lets_another_one_bring_a_member_up() {
+async fn leader_with_corrupt_snapshot_transfers_leadership() {
     let mut cluster = cluster(Settings::nodes(3).early_snapshots()).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.kill(follower);
@@ -128,7 +128,7 @@ async fn a_leader_whose_snapshot_is_damaged_lets_another_one_bring_a_member_up()
     // It alone brings a snapshot about, so no further one takes the place of that.
     let last = write(&cluster, leader, "large", &"v".repeat(70_000)).await;
     wait_purged(&cluster, leader, missed).await;
-    damage_snapshots(&cluster.data_folder(leader));
+    corrupt_snapshots(&cluster.data_dir(leader));
     cluster.start_node(follower);
     cluster.wait_applied(follower, last).await;
     assert_ne!(cluster.leader().await, leader);
@@ -136,14 +136,14 @@ async fn a_leader_whose_snapshot_is_damaged_lets_another_one_bring_a_member_up()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_that_has_outgrown_its_bound_in_an_earlier_life_is_purged() {
+async fn oversized_log_is_purged_after_restart() {
     let mut cluster = cluster(Settings::nodes(1)).await;
     let first = write(&cluster, 0, "marker", "begin").await;
     write(&cluster, 0, "large", &"v".repeat(900_000)).await;
     // That an entry is committed is noted with the next one.
     write(&cluster, 0, "marker", "end").await;
     cluster.kill(0);
-    cluster.run_from_now_on(Path::new(PROGRAM), "CONFMAN_SNAPSHOT_LOG_BYTES", "65536");
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), "CONFMAN_SNAPSHOT_LOG_BYTES", "65536");
     cluster.start_node(0);
     wait_purged(&cluster, 0, first).await;
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use confman_core::ids::ClusterId;
-use confman_node::net::tls::Holder;
+use confman_node::net::tls::CertificateRole;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
     SanType,
@@ -15,17 +15,17 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 
 /// A certificate with its key.
-pub(crate) struct Identity {
+pub(crate) struct TlsIdentity {
     pub(crate) certificate: String,
     pub(crate) key: String,
 }
 
 /// The CA of a cluster.
-pub(crate) struct Authority {
+pub(crate) struct TestCa {
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
-impl Authority {
+impl TestCa {
     pub(crate) fn new() -> Self {
         let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -41,47 +41,47 @@ impl Authority {
     }
 
     /// A certificate for `holder` of `cluster`, valid at `address`.
-    pub(crate) fn issue(&self, holder: Holder, cluster: &ClusterId, address: IpAddr) -> Identity {
+    pub(crate) fn issue(&self, holder: CertificateRole, cluster: &ClusterId, address: IpAddr) -> TlsIdentity {
         self.issue_with(holder, cluster, address, |_| {})
     }
 
     /// The same, but for what `change` does to it.
     pub(crate) fn issue_with(
         &self,
-        holder: Holder,
+        holder: CertificateRole,
         cluster: &ClusterId,
         address: IpAddr,
-        change: impl FnOnce(&mut CertificateParams),
-    ) -> Identity {
+        customize: impl FnOnce(&mut CertificateParams),
+    ) -> TlsIdentity {
         let mut params = CertificateParams::new(vec!["localhost".to_owned()]).expect("a valid name");
         let uri = holder.uri(cluster).try_into().expect("ASCII");
         params
             .subject_alt_names
             .extend([SanType::URI(uri), SanType::IpAddress(address)]);
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        change(&mut params);
+        customize(&mut params);
         self.sign(&params)
     }
 
-    pub(crate) fn sign(&self, params: &CertificateParams) -> Identity {
+    pub(crate) fn sign(&self, params: &CertificateParams) -> TlsIdentity {
         let key = KeyPair::generate().expect("a key can be made");
         let certificate = params.signed_by(&key, &self.issuer).expect("the CA can sign");
-        Identity {
+        TlsIdentity {
             certificate: certificate.pem(),
             key: key.serialize_pem(),
         }
     }
 }
 
-impl Identity {
+impl TlsIdentity {
     /// Writes what `--tls-dir` holds.
-    pub(crate) fn write(&self, folder: &Path, authority: &Authority) {
-        self.write_trusting(folder, &[authority]);
+    pub(crate) fn write(&self, dir: &Path, authority: &TestCa) {
+        self.write_trusting(dir, &[authority]);
     }
 
     /// The same, for a node that trusts several CAs.
-    pub(crate) fn write_trusting(&self, folder: &Path, authorities: &[&Authority]) {
-        std::fs::create_dir_all(folder).expect("the folder can be made");
+    pub(crate) fn write_trusting(&self, dir: &Path, authorities: &[&TestCa]) {
+        std::fs::create_dir_all(dir).expect("the folder can be made");
         let trusted: String = authorities.iter().map(|authority| authority.certificate()).collect();
         let files = [
             ("ca.crt", &trusted),
@@ -89,13 +89,13 @@ impl Identity {
             ("tls.key", &self.key),
         ];
         for (name, text) in files {
-            std::fs::write(folder.join(name), text).expect("the file can be written");
+            std::fs::write(dir.join(name), text).expect("the file can be written");
         }
     }
 }
 
 /// Trusts `authority` and shows `identity`, each if there is one.
-pub(crate) fn tls_client(authority: Option<&Authority>, identity: Option<&Identity>) -> ClientConfig {
+pub(crate) fn tls_client(authority: Option<&TestCa>, identity: Option<&TlsIdentity>) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     if let Some(authority) = authority {
         roots.add(authority.issuer.der().clone()).expect("a CA");

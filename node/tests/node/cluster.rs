@@ -15,22 +15,22 @@ use confman_core::namespace::Workflow;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
 use confman_node::auth::api_keys::{digest_of, generate};
-use confman_node::net::tls::Holder;
+use confman_node::net::tls::CertificateRole;
 use reqwest::Method;
 use tempfile::TempDir;
 
-use crate::certificates::Authority;
-use crate::http::{Api, Call};
+use crate::certificates::TestCa;
+use crate::http::{ApiClient, HttpRequest};
 use crate::people::Stamper;
-use crate::process::{PROGRAM, Process};
+use crate::process::{NODE_BINARY, Process};
 use crate::wait::eventually;
 
-pub(crate) const TOKEN: &str = "one-use-token";
-const SEALING_KEYS: &str = "first:c2l4dGVlbiBieXRlcyBhbmQgc2l4dGVlbiBtb3JlLi4=\n";
-const HTTP: u16 = 8080;
-pub(crate) const INTERNAL: u16 = 8444;
-pub(crate) const PEER: u16 = 8445;
-const METRICS: u16 = 9090;
+pub(crate) const BOOTSTRAP_TOKEN: &str = "one-use-token";
+const ENCRYPTION_KEYS: &str = "first:c2l4dGVlbiBieXRlcyBhbmQgc2l4dGVlbiBtb3JlLi4=\n";
+const HTTP_PORT: u16 = 8080;
+pub(crate) const INTERNAL_PORT: u16 = 8444;
+pub(crate) const PEER_PORT: u16 = 8445;
+const METRICS_PORT: u16 = 9090;
 
 /// What differs between the clusters of tests.
 #[derive(Clone)]
@@ -69,7 +69,7 @@ impl Settings {
     }
 
     /// Every node is started with `variable` too.
-    pub(crate) fn with_variable(mut self, variable: &'static str, value: impl Into<String>) -> Self {
+    pub(crate) fn with_env(mut self, variable: &'static str, value: impl Into<String>) -> Self {
         self.environment.push((variable, value.into()));
         self
     }
@@ -95,16 +95,16 @@ impl Settings {
 
 pub(crate) struct Cluster {
     pub(crate) id: ClusterId,
-    pub(crate) authority: Authority,
+    pub(crate) authority: TestCa,
     pub(crate) stamper: Stamper,
     /// Texts of the API keys: one with roles, one without.
     pub(crate) reader_key: String,
     pub(crate) stranger_key: String,
     settings: Settings,
-    program: PathBuf,
+    binary: PathBuf,
     network: [u8; 2],
     processes: Vec<Option<Process>>,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Cluster {
@@ -130,22 +130,22 @@ impl Cluster {
         let cluster = Self {
             stamper: Stamper::new(&id),
             id,
-            authority: Authority::new(),
+            authority: TestCa::new(),
             reader_key: key(),
             stranger_key: key(),
             network: [20 + unique[0] % 200, unique[1]],
             processes: (0..settings.nodes + settings.spares).map(|_| None).collect(),
             settings,
-            program: PROGRAM.into(),
-            folder: tempfile::tempdir().expect("a temporary folder"),
+            binary: NODE_BINARY.into(),
+            dir: tempfile::tempdir().expect("a temporary folder"),
         };
         let keys = cluster.path("keys");
         std::fs::create_dir_all(&keys).expect("the folder can be made");
         for (name, text) in [("reader", &cluster.reader_key), ("stranger", &cluster.stranger_key)] {
             std::fs::write(keys.join(name), digest_of(text).to_string()).expect("the key can be written");
         }
-        std::fs::write(cluster.path("token"), TOKEN).expect("the token can be written");
-        std::fs::write(cluster.path("sealing-keys"), SEALING_KEYS).expect("the keys can be written");
+        std::fs::write(cluster.path("token"), BOOTSTRAP_TOKEN).expect("the token can be written");
+        std::fs::write(cluster.path("sealing-keys"), ENCRYPTION_KEYS).expect("the keys can be written");
         cluster
     }
 
@@ -155,9 +155,9 @@ impl Cluster {
     }
 
     /// Bootstraps the nodes that run, with what `change` does to the request, and waits until each is ready.
-    pub(crate) async fn ready(self, change: impl FnOnce(&mut InitialiseRequest)) -> Self {
-        let mut body = self.initialise();
-        change(&mut body);
+    pub(crate) async fn ready(self, customize: impl FnOnce(&mut InitialiseRequest)) -> Self {
+        let mut body = self.bootstrap_request();
+        customize(&mut body);
         self.bootstrap(&body).await;
         for index in self.running_nodes() {
             self.wait_ready(index).await;
@@ -167,31 +167,34 @@ impl Cluster {
 
     /// Bootstraps like the operator: asks again until it is done.
     pub(crate) async fn bootstrap(&self, body: &InitialiseRequest) -> CommandResponse<Outcome> {
-        let courier = self.courier(0);
-        eventually("the cluster is bootstrapped", async || courier.initialise(body).await).await
+        let node_client = self.operator_client(0);
+        eventually("the cluster is bootstrapped", async || {
+            node_client.initialise(body).await
+        })
+        .await
     }
 
     /// Has root declare the namespace `path` by the object `name`; the log index of that.
     pub(crate) async fn declare(&self, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
         let body = self.stamper.declare(name, path, roles, None);
-        let declared = self.courier_for_all().declare_namespace(&body).await;
+        let declared = self.operator_client_for_all().declare_namespace(&body).await;
         declared.expect("root may declare a namespace").position.index
     }
 
     /// The HTTP API of node `index`, called with the reader's key.
-    pub(crate) fn api(&self, index: u8) -> Api {
-        Api::anonymous(self.http_address(index)).with_key(&self.reader_key)
+    pub(crate) fn api(&self, index: u8) -> ApiClient {
+        ApiClient::anonymous(self.http_address(index)).with_key(&self.reader_key)
     }
 
     /// A request for `/health` of node `index`, with `rest` behind it.
-    pub(crate) fn health(&self, index: u8, rest: &str) -> Call {
+    pub(crate) fn health(&self, index: u8, rest: &str) -> HttpRequest {
         let url = format!("http://{}/health{rest}", self.http_address(index));
-        Call::new(Method::GET, url, None)
+        HttpRequest::new(Method::GET, url, None)
     }
 
-    pub(crate) fn initialise(&self) -> InitialiseRequest {
+    pub(crate) fn bootstrap_request(&self) -> InitialiseRequest {
         InitialiseRequest {
-            token: TOKEN.to_owned(),
+            token: BOOTSTRAP_TOKEN.to_owned(),
             cluster_id: self.id.clone(),
             kubernetes_namespace: "confman".to_owned(),
             name: "main".to_owned(),
@@ -211,7 +214,7 @@ impl Cluster {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
     /// What node `index` has logged so far.
@@ -219,7 +222,7 @@ impl Cluster {
         std::fs::read_to_string(self.path(&format!("log-{index}"))).expect("the log can be read")
     }
 
-    pub(crate) fn data_folder(&self, index: u8) -> PathBuf {
+    pub(crate) fn data_dir(&self, index: u8) -> PathBuf {
         self.path(&format!("data-{index}"))
     }
 
@@ -229,29 +232,29 @@ impl Cluster {
     }
 
     pub(crate) fn peer_address(&self, index: u8) -> String {
-        format!("{}:{PEER}", self.ip(index))
+        format!("{}:{PEER_PORT}", self.ip(index))
     }
 
     pub(crate) fn http_address(&self, index: u8) -> String {
-        format!("{}:{HTTP}", self.ip(index))
+        format!("{}:{HTTP_PORT}", self.ip(index))
     }
 
     pub(crate) fn metrics_address(&self, index: u8) -> String {
-        format!("{}:{METRICS}", self.ip(index))
+        format!("{}:{METRICS_PORT}", self.ip(index))
     }
 
     pub(crate) fn internal_url(&self, index: u8) -> String {
-        format!("https://{}:{INTERNAL}", self.ip(index))
+        format!("https://{}:{INTERNAL_PORT}", self.ip(index))
     }
 
     /// Starts node `index` with the volume it has, or an empty one.
     pub(crate) fn start_node(&mut self, index: u8) {
         let tls = self.path(&format!("tls-{index}"));
         if !tls.exists() {
-            let identity = self.authority.issue(Holder::Node, &self.id, self.ip(index));
+            let identity = self.authority.issue(CertificateRole::Node, &self.id, self.ip(index));
             identity.write(&tls, &self.authority);
         }
-        let command = self.run_command(index, &tls);
+        let command = self.node_command(index, &tls);
         let log = self.path(&format!("log-{index}"));
         self.processes[usize::from(index)] = Some(Process::start(command, &log));
     }
@@ -263,12 +266,12 @@ impl Cluster {
     }
 
     /// The file of sealing keys; nodes that start while it is there use it.
-    pub(crate) fn sealing_keys(&self) -> PathBuf {
+    pub(crate) fn encryption_keys_path(&self) -> PathBuf {
         self.path("sealing-keys")
     }
 
     /// Gives node `index` a folder of API keys of its own, with the keys of all; to be called before it starts.
-    pub(crate) fn own_keys(&self, index: u8) -> PathBuf {
+    pub(crate) fn private_api_keys_dir(&self, index: u8) -> PathBuf {
         let own = self.path(&format!("keys-{index}"));
         std::fs::create_dir_all(&own).expect("the folder can be made");
         for entry in std::fs::read_dir(self.path("keys")).expect("the folder is there") {
@@ -279,24 +282,24 @@ impl Cluster {
     }
 
     /// Nodes that start from now on run `program`, and have `variable` too.
-    pub(crate) fn run_from_now_on(&mut self, program: &Path, variable: &'static str, value: &str) {
-        program.clone_into(&mut self.program);
+    pub(crate) fn set_binary_and_env(&mut self, binary: &Path, variable: &'static str, value: &str) {
+        binary.clone_into(&mut self.binary);
         self.settings.environment.push((variable, value.to_owned()));
     }
 
-    fn run_command(&self, index: u8, tls: &Path) -> Command {
+    fn node_command(&self, index: u8, tls: &Path) -> Command {
         let ip = self.ip(index);
         let own_keys = self.path(&format!("keys-{index}"));
         let keys = if own_keys.exists() { own_keys } else { self.path("keys") };
         let launcher = self.settings.launcher.iter().map(Path::new);
-        let words: Vec<_> = launcher.chain([self.program.as_path()]).collect();
+        let words: Vec<_> = launcher.chain([self.binary.as_path()]).collect();
         let mut command = Command::new(words[0]);
         command
             .args(&words[1..])
             .arg("run")
-            .env("CONFMAN_DATA_DIR", self.data_folder(index))
+            .env("CONFMAN_DATA_DIR", self.data_dir(index))
             .env("CONFMAN_HTTP_ADDRESS", self.http_address(index))
-            .env("CONFMAN_INTERNAL_ADDRESS", format!("{ip}:{INTERNAL}"))
+            .env("CONFMAN_INTERNAL_ADDRESS", format!("{ip}:{INTERNAL_PORT}"))
             .env("CONFMAN_PEER_ADDRESS", self.peer_address(index))
             .env("CONFMAN_METRICS_ADDRESS", self.metrics_address(index))
             .env("CONFMAN_ADVERTISE", self.peer_address(index))
@@ -311,8 +314,8 @@ impl Cluster {
             .env("CONFMAN_LOGIN_FAILURES", self.settings.login_failures.to_string())
             .env("CONFMAN_KEEP_LOG_ENTRIES", self.settings.keep_log_entries.to_string())
             .envs(self.settings.environment.iter().cloned());
-        if self.sealing_keys().exists() {
-            command.env("CONFMAN_SEALING_KEYS", self.sealing_keys());
+        if self.encryption_keys_path().exists() {
+            command.env("CONFMAN_SEALING_KEYS", self.encryption_keys_path());
         }
         command
     }
@@ -329,24 +332,24 @@ impl Cluster {
     /// Kills node `index` and empties its volume.
     pub(crate) fn lose_volume(&mut self, index: u8) {
         self.kill(index);
-        std::fs::remove_dir_all(self.data_folder(index)).expect("the folder was there");
+        std::fs::remove_dir_all(self.data_dir(index)).expect("the folder was there");
     }
 
     /// A courier for one node.
-    pub(crate) fn courier(&self, index: u8) -> OperatorClient {
-        self.courier_at(vec![self.internal_url(index)])
+    pub(crate) fn operator_client(&self, index: u8) -> OperatorClient {
+        self.operator_client_for(vec![self.internal_url(index)])
     }
 
     /// A courier for every node, as the operator has it.
-    pub(crate) fn courier_for_all(&self) -> OperatorClient {
+    pub(crate) fn operator_client_for_all(&self) -> OperatorClient {
         let endpoints = (0..self.settings.nodes).map(|index| self.internal_url(index));
-        self.courier_at(endpoints.collect())
+        self.operator_client_for(endpoints.collect())
     }
 
-    fn courier_at(&self, endpoints: Vec<String>) -> OperatorClient {
+    fn operator_client_for(&self, endpoints: Vec<String>) -> OperatorClient {
         let identity = self
             .authority
-            .issue(Holder::Courier, &self.id, IpAddr::V4(Ipv4Addr::LOCALHOST));
+            .issue(CertificateRole::Courier, &self.id, IpAddr::V4(Ipv4Addr::LOCALHOST));
         let options = OperatorClientOptions {
             endpoints,
             ca_pem: self.authority.certificate().into_bytes(),
@@ -358,7 +361,7 @@ impl Cluster {
     }
 
     pub(crate) async fn status(&self, index: u8) -> Result<NodeStatus, ClientError> {
-        self.courier(index).status().await
+        self.operator_client(index).status().await
     }
 
     /// Waits until a running node leads, and says which.
@@ -390,8 +393,8 @@ impl Cluster {
 
     pub(crate) async fn wait_ready(&self, index: u8) {
         eventually(&format!("node {index} is ready"), async || {
-            let answer = self.health(index, "/ready").send().await?;
-            (answer.status == 200).then_some(()).ok_or(answer.text)
+            let response = self.health(index, "/ready").send().await?;
+            (response.status == 200).then_some(()).ok_or(response.text)
         })
         .await;
     }

@@ -11,21 +11,21 @@ use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader as _, RaftStateMachine as _};
 
 use crate::cluster::Cluster;
-use crate::http::Answer;
-use crate::status::comparing_every;
+use crate::http::HttpResponse;
+use crate::status::start_with_compare_interval;
 use crate::wait::eventually;
 
 /// Status of a node that stopped because it cannot trust itself.
-const FAULT: i32 = 70;
+const FAULT_EXIT_CODE: i32 = 70;
 
-async fn put(cluster: &Cluster, node: u8) -> Answer {
+async fn put(cluster: &Cluster, node: u8) -> HttpResponse {
     cluster.api(node).put("/config/victim", "sound").await
 }
 
 /// Has the replica in `folder` apply what is in its log, but for the last value of the victim, which becomes another one.
 /// False if a comparison came after that: then it would be found out at once.
-async fn damage(folder: &Path) -> bool {
-    let store = confman_store::open(folder, &confman_store::Options::default());
+async fn corrupt_state(dir: &Path) -> bool {
+    let store = confman_store::open(dir, &confman_store::Options::default());
     let mut store = store.expect("the folder of a stopped node opens");
     let (applied, _) = store
         .state_machine
@@ -60,12 +60,12 @@ async fn damage(folder: &Path) -> bool {
 }
 
 /// Stops a follower and gives it another state.
-async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
+async fn corrupt_follower(cluster: &mut Cluster) -> u8 {
     let victim = cluster.follower().await;
     loop {
         assert_eq!(put(cluster, victim).await.status, 200);
         cluster.kill(victim);
-        if damage(&cluster.data_folder(victim)).await {
+        if corrupt_state(&cluster.data_dir(victim)).await {
             return victim;
         }
         cluster.start_ready(victim).await;
@@ -73,18 +73,18 @@ async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_with_another_state_stops_and_the_others_go_on() {
-    let mut cluster = comparing_every("2").await;
-    let victim = damage_a_follower(&mut cluster).await;
+async fn diverged_replica_exits_and_others_continue() {
+    let mut cluster = start_with_compare_interval("2").await;
+    let victim = corrupt_follower(&mut cluster).await;
     cluster.start_node(victim);
-    assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
+    assert_eq!(cluster.process(victim).wait_exit().await.code(), Some(FAULT_EXIT_CODE));
     let log = cluster.log(victim);
     assert!(log.contains("has diverged from the majority"), "{log}");
     assert!(log.contains("joins as a new member"), "it says what to do: {log}");
 
     // Nor does it come back as it is.
     cluster.start_node(victim);
-    assert!(!cluster.process(victim).end().await.success());
+    assert!(!cluster.process(victim).wait_exit().await.success());
     let leader = (0..3).find(|node| *node != victim).expect("two nodes are left");
     assert_eq!(put(&cluster, leader).await.status, 200, "the others go on");
 
@@ -94,17 +94,17 @@ async fn a_replica_with_another_state_stops_and_the_others_go_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_replicas_that_differ_say_so_until_the_third_is_back_and_decides() {
-    let mut cluster = comparing_every("2").await;
-    let away = cluster.follower().await;
-    cluster.kill(away);
-    let victim = damage_a_follower(&mut cluster).await;
+async fn divergence_without_majority_waits_for_third_replica() {
+    let mut cluster = start_with_compare_interval("2").await;
+    let offline = cluster.follower().await;
+    cluster.kill(offline);
+    let victim = corrupt_follower(&mut cluster).await;
     cluster.start_node(victim);
     eventually("the leader says that replicas differ", async || {
-        let says = |node| cluster.log(node).contains("no quorum agrees on a state");
-        (0..3).any(says).then_some(()).ok_or("nobody does")
+        let has_logged = |node| cluster.log(node).contains("no quorum agrees on a state");
+        (0..3).any(has_logged).then_some(()).ok_or("nobody does")
     })
     .await;
-    cluster.start_node(away);
-    assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
+    cluster.start_node(offline);
+    assert_eq!(cluster.process(victim).wait_exit().await.code(), Some(FAULT_EXIT_CODE));
 }

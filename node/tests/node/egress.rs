@@ -7,7 +7,7 @@ use crate::cluster::{Cluster, Settings};
 use crate::proxy::Proxy;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn issuer_keys_are_fetched_through_the_proxy_except_from_loopback() {
+async fn issuer_keys_use_proxy_except_on_loopback() {
     let signer = Signer::es256("one");
     let (remote, local) = (Server::start(&[&signer]).await, Server::start(&[&signer]).await);
     let proxy = Proxy::start(Server::NAME, remote.address).await;
@@ -23,7 +23,7 @@ async fn issuer_keys_are_fetched_through_the_proxy_except_from_loopback() {
         .await;
     for issuer in [&remote, &local] {
         let api = cluster.api(0).with_token(&signer.token(&issuer.claims()));
-        api.get("/whoami").until(200, "").await;
+        api.get("/whoami").retry_until(200, "").await;
     }
     assert_eq!(proxy.requests(), ["CONNECT issuer.test:443 HTTP/1.1"]);
 }

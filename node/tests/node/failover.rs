@@ -13,16 +13,23 @@ use futures::StreamExt as _;
 
 use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
-use crate::http::Api;
-use crate::renewal::{connections, id};
+use crate::http::ApiClient;
+use crate::renewal::{peer_clients, raft_node_id};
 use crate::wait::{DEADLINE, eventually};
 use crate::workflow::{declare_apps, publish, read_value};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reads_and_writes_go_on_after_the_leader_was_killed() {
+async fn reads_and_writes_continue_after_leader_crash() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-1", "colour", "\"blue\"").await;
+    let (_, index) = publish(
+        &cluster,
+        &cluster.operator_client_for_all(),
+        "request-1",
+        "colour",
+        "\"blue\"",
+    )
+    .await;
     let leader = cluster.leader().await;
     cluster.wait_all_applied(index).await;
     cluster.kill(leader);
@@ -47,7 +54,14 @@ async fn reads_and_writes_go_on_after_the_leader_was_killed() {
         }
         assert!(Instant::now() < deadline, "no new leader");
     }
-    let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-2", "colour", "\"green\"").await;
+    let (_, index) = publish(
+        &cluster,
+        &cluster.operator_client_for_all(),
+        "request-2",
+        "colour",
+        "\"green\"",
+    )
+    .await;
     for node in survivors {
         assert_colour(&cluster, node, "linearizable", "green").await;
     }
@@ -58,37 +72,44 @@ async fn reads_and_writes_go_on_after_the_leader_was_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_is_told_to_stop_hands_over_first() {
+async fn leader_transfers_leadership_on_sigterm() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
     let leader = cluster.leader().await;
     // The follower that forwards a write keeps its stream to the leader open.
-    let follower = cluster.courier(cluster.follower().await);
+    let follower = cluster.operator_client(cluster.follower().await);
     publish(&cluster, &follower, "request-0", "size", "\"large\"").await;
-    assert_stops_at_once(&mut cluster, leader).await;
+    assert_stops_promptly(&mut cluster, leader).await;
     let log = cluster.log(leader);
     assert!(log.contains("leadership was transferred"), "{log}");
     cluster.kill(leader);
     // A handover leaves no gap that a write could not wait out.
-    let courier = cluster.courier(cluster.running_nodes().next().expect("two nodes run"));
-    publish(&cluster, &courier, "request-1", "colour", "\"red\"").await;
+    let node_client = cluster.operator_client(cluster.running_nodes().next().expect("two nodes run"));
+    publish(&cluster, &node_client, "request-1", "colour", "\"red\"").await;
 
     cluster.start_ready(leader).await;
     assert_colour(&cluster, leader, "linearizable", "red").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_next_append() {
+async fn follower_shutdown_ignores_idle_append_stream() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-1", "size", "\"large\"").await;
+    let (_, index) = publish(
+        &cluster,
+        &cluster.operator_client_for_all(),
+        "request-1",
+        "size",
+        "\"large\"",
+    )
+    .await;
     // From now on the leader has nothing to say on the stream of appends, and keeps it open.
     let follower = cluster.follower().await;
     cluster.wait_applied(follower, index).await;
-    assert_stops_at_once(&mut cluster, follower).await;
+    assert_stops_promptly(&mut cluster, follower).await;
 }
 
-async fn assert_stops_at_once(cluster: &mut Cluster, node: u8) {
+async fn assert_stops_promptly(cluster: &mut Cluster, node: u8) {
     let status = cluster.process(node).stop("-TERM").await;
     assert_eq!(status.code(), Some(0));
     let log = cluster.log(node);
@@ -105,7 +126,7 @@ async fn assert_colour(cluster: &Cluster, node: u8, consistency: &str, colour: &
 }
 
 /// Of a snapshot that is one file of `length` bytes.
-fn manifest_of(length: u64) -> SnapshotManifest {
+fn snapshot_manifest(length: u64) -> SnapshotManifest {
     SnapshotManifest {
         meta: SnapshotMeta {
             last_log_id: None,
@@ -120,46 +141,53 @@ fn manifest_of(length: u64) -> SnapshotManifest {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_snapshot_that_does_not_fit_is_refused_before_it_fills_the_volume() {
+async fn snapshot_larger_than_free_space_is_rejected() {
     let cluster = Cluster::running(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let mut client = connections(&cluster, id(&cluster, leader).await, leader, follower)
+    let mut client = peer_clients(&cluster, raft_node_id(&cluster, leader).await, leader, follower)
         .await
         .snapshot;
-    let offer = |bytes| Frame::new(wire::encode_snapshot_manifest(&manifest_of(bytes)));
+    let offer = |bytes| Frame::new(wire::encode_snapshot_manifest(&snapshot_manifest(bytes)));
     client.offer_snapshot(offer(1 << 20)).await.expect("it fits");
-    let refused = client.offer_snapshot(offer(1 << 60)).await.expect_err("it does not");
-    assert!(refused.message().contains("give it a larger volume"), "{refused}");
+    let rejected = client.offer_snapshot(offer(1 << 60)).await.expect_err("it does not");
+    assert!(rejected.message().contains("give it a larger volume"), "{rejected}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_rest_of_a_snapshot() {
+async fn follower_shutdown_aborts_snapshot_transfer() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let (id, term) = (
-        id(&cluster, leader).await,
+        raft_node_id(&cluster, leader).await,
         cluster.status(leader).await.expect("it answers").term,
     );
     let begin = [
         wire::encode_vote(&Vote::new_committed(term, id)),
-        wire::encode_snapshot_manifest(&manifest_of(1 << 30)),
+        wire::encode_snapshot_manifest(&snapshot_manifest(1 << 30)),
     ];
     let frames = futures::stream::iter(begin.map(Frame::new)).chain(futures::stream::pending());
-    let mut connections = connections(&cluster, id, leader, follower).await;
+    let mut connections = peer_clients(&cluster, id, leader, follower).await;
     let sending = tokio::spawn(async move { connections.snapshot.snapshot(frames).await.map(drop) });
     cluster.wait_logged(follower, "receiving a snapshot").await;
-    assert_stops_at_once(&mut cluster, follower).await;
+    assert_stops_promptly(&mut cluster, follower).await;
     sending.await.expect("no panic").expect_err("it was not received");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everything_acknowledged_is_there_after_all_nodes_were_killed() {
+async fn acknowledged_writes_survive_crash_of_all_nodes() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    let courier = cluster.courier_for_all();
+    let node_client = cluster.operator_client_for_all();
     for number in 0..10 {
         let id = format!("request-{number}");
-        publish(&cluster, &courier, &id, &format!("key-{number}"), &number.to_string()).await;
+        publish(
+            &cluster,
+            &node_client,
+            &id,
+            &format!("key-{number}"),
+            &number.to_string(),
+        )
+        .await;
     }
     for node in 0..3 {
         cluster.kill(node);
@@ -177,41 +205,48 @@ async fn everything_acknowledged_is_there_after_all_nodes_were_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_quorum_writes_are_refused_and_stale_reads_served() {
+async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    publish(&cluster, &cluster.courier_for_all(), "request-1", "colour", "\"blue\"").await;
+    publish(
+        &cluster,
+        &cluster.operator_client_for_all(),
+        "request-1",
+        "colour",
+        "\"blue\"",
+    )
+    .await;
     let survivor = cluster.follower().await;
     assert_colour(&cluster, survivor, "linearizable", "blue").await;
     for node in (0..3).filter(|node| *node != survivor) {
         cluster.kill(node);
     }
     let readiness = cluster.health(survivor, "/ready?level=linearizable");
-    readiness.until(503, "").await;
+    readiness.retry_until(503, "").await;
     let path = "/config/apps/colour?consistency=linearizable";
     let problem = cluster.api(survivor).get(path).await.problem();
     assert_eq!(problem.status, 503, "{problem:?}");
     assert_colour(&cluster, survivor, "stale", "blue").await;
     let alive = cluster.health(survivor, "").await;
     assert_eq!(alive.status, 200, "liveness never depends on a quorum");
-    let refused = cluster
-        .courier(survivor)
+    let rejected = cluster
+        .operator_client(survivor)
         .submit(&cluster.stamper.submit("late", "ada", "apps", "colour", "1"))
         .await;
-    let error = refused.expect_err("nothing can be committed");
+    let error = rejected.expect_err("nothing can be committed");
     assert!(error.is_transient(), "{error}");
 }
 
 /// What the writers of a test share.
-struct Load {
+struct WriteLoad {
     /// Where each node takes writes.
-    apis: Vec<Api>,
+    apis: Vec<ApiClient>,
     acknowledged: AtomicUsize,
     stop: AtomicBool,
 }
 
-impl Load {
-    fn on(cluster: &Cluster) -> Arc<Self> {
+impl WriteLoad {
+    fn new(cluster: &Cluster) -> Arc<Self> {
         Arc::new(Self {
             apis: cluster.running_nodes().map(|node| cluster.api(node)).collect(),
             acknowledged: AtomicUsize::new(0),
@@ -230,15 +265,15 @@ impl Load {
     /// Writes numbers to keys of its own, to the next node when one does not answer, and keeps what came of each; none
     /// where nothing did.
     async fn write(self: Arc<Self>, writer: usize) -> BTreeMap<String, Option<u16>> {
-        let mut answers = BTreeMap::new();
+        let mut responses = BTreeMap::new();
         let mut node = writer % self.apis.len();
         for number in 0.. {
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
             let key = format!("w{writer}-{number}");
-            let call = self.apis[node].put_text(&format!("/config/apps/{key}"), key.clone());
-            let status = call.send().await.ok().map(|answer| answer.status);
+            let request = self.apis[node].put_text(&format!("/config/apps/{key}"), key.clone());
+            let status = request.send().await.ok().map(|response| response.status);
             match status {
                 Some(200) => {
                     self.acknowledged.fetch_add(1, Ordering::Relaxed);
@@ -246,16 +281,16 @@ impl Load {
                 Some(_) => {}
                 None => node = (node + 1) % self.apis.len(),
             }
-            answers.insert(key, status);
+            responses.insert(key, status);
         }
-        answers
+        responses
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_acknowledged_write_is_lost_when_the_leader_dies_under_load() {
+async fn leader_crash_under_load_loses_no_acknowledged_write() {
     let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
-    let load = Load::on(&cluster);
+    let load = WriteLoad::new(&cluster);
     let writers: Vec<_> = (0..8).map(|writer| tokio::spawn(load.clone().write(writer))).collect();
     load.wait_for(100).await;
     // Who led before the load may not lead any more. The leader dies while writes are on their way to it.
@@ -285,7 +320,7 @@ async fn no_acknowledged_write_is_lost_when_the_leader_dies_under_load() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writes_wait_for_a_silent_leader_only_until_there_is_another() {
+async fn writes_to_hung_leader_return_after_new_election() {
     let mut cluster = catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     let (connected, fresh) = ((leader + 1) % 3, (leader + 2) % 3);

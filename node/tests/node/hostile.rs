@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use confman_core::access::Role;
 use serde_json::{Value, json};
 
-use crate::bad_input::{events, parse};
+use crate::bad_input::{audit_event_count, parse_raw_response};
 use crate::cluster::{Cluster, Settings};
 use crate::wait::DEADLINE;
 use crate::workflow::APPS;
@@ -16,10 +16,10 @@ const COLOUR: &str = "/api/v1/config/apps/colour";
 const SCHEMA: &str = "/api/v1/schemas/apps";
 const JSON: &str = "application/json";
 /// What the node may keep of all that it was sent.
-const KEPT_BYTES: u64 = 128 << 20;
+const MAX_MEMORY_GROWTH_BYTES: u64 = 128 << 20;
 
 /// Tails of paths that look like something else than they are.
-const PATHS: &[&str] = &[
+const INVALID_PATHS: &[&str] = &[
     "/apps/..",
     "/apps/.",
     "/apps/../apps/colour",
@@ -48,23 +48,23 @@ const PATHS: &[&str] = &[
 ];
 
 /// One line: what it is, the whole request, the status, the type of problem, the field that it names.
-struct Line {
-    what: String,
+struct Case {
+    description: String,
     request: Vec<u8>,
     status: u16,
     kind: &'static str,
     field: &'static str,
 }
 
-struct Table {
+struct CaseTable {
     key: String,
-    lines: Vec<Line>,
+    cases: Vec<Case>,
 }
 
-impl Table {
-    fn line(
+impl CaseTable {
+    fn add(
         &mut self,
-        what: &str,
+        description: &str,
         (method, path): (&str, &str),
         headers: &str,
         body: &[u8],
@@ -78,8 +78,8 @@ impl Table {
         }
         head.push_str("\r\n");
         let (status, kind, field) = expected;
-        self.lines.push(Line {
-            what: format!("{what}: {method} {}", &path[..path.len().min(80)]),
+        self.cases.push(Case {
+            description: format!("{description}: {method} {}", &path[..path.len().min(80)]),
             request: [head.as_bytes(), body].concat(),
             status,
             kind,
@@ -87,29 +87,29 @@ impl Table {
         });
     }
 
-    fn put(&mut self, what: &str, media_type: &str, body: &[u8], expected: (u16, &'static str, &'static str)) {
+    fn put(&mut self, description: &str, media_type: &str, body: &[u8], expected: (u16, &'static str, &'static str)) {
         let headers = format!("content-type: {media_type}\r\n");
-        self.line(what, ("PUT", COLOUR), &headers, body, expected);
+        self.add(description, ("PUT", COLOUR), &headers, body, expected);
     }
 
     /// A write of the text `x`, with one more header line.
-    fn put_with(&mut self, what: &str, header: &str, expected: (u16, &'static str, &'static str)) {
+    fn put_with(&mut self, description: &str, header: &str, expected: (u16, &'static str, &'static str)) {
         let headers = format!("content-type: text/plain\r\n{header}\r\n");
-        self.line(what, ("PUT", COLOUR), &headers, b"x", expected);
+        self.add(description, ("PUT", COLOUR), &headers, b"x", expected);
     }
 
-    fn schema(&mut self, what: &str, schema: &Value) {
+    fn schema(&mut self, description: &str, schema: &Value) {
         let (headers, body) = (format!("content-type: {JSON}\r\n"), schema.to_string());
-        let refused = (400, "invalid-body", "schema");
-        self.line(what, ("PUT", SCHEMA), &headers, body.as_bytes(), refused);
+        let rejected = (400, "invalid-body", "schema");
+        self.add(description, ("PUT", SCHEMA), &headers, body.as_bytes(), rejected);
     }
 
-    fn get(&mut self, what: &str, path: &str, headers: &str, expected: (u16, &'static str, &'static str)) {
-        self.line(what, ("GET", path), headers, b"", expected);
+    fn get(&mut self, description: &str, path: &str, headers: &str, expected: (u16, &'static str, &'static str)) {
+        self.add(description, ("GET", path), headers, b"", expected);
     }
 }
 
-fn values(table: &mut Table) {
+fn add_value_cases(table: &mut CaseTable) {
     let invalid = (400, "invalid-body", "value");
     let too_large = (413, "too-large", "body");
     let mebibyte = 1 << 20;
@@ -180,17 +180,17 @@ fn values(table: &mut Table) {
         b"<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>",
         unsupported,
     );
-    table.line("no media type", ("PUT", COLOUR), "", b"x", unsupported);
+    table.add("no media type", ("PUT", COLOUR), "", b"x", unsupported);
     for encoding in ["gzip", "br", "zstd", "gzip, gzip", "identity, gzip"] {
         let headers = format!("content-type: {JSON}\r\ncontent-encoding: {encoding}\r\n");
-        let refused = (415, "unsupported-media-type", "Content-Encoding");
-        table.line(encoding, ("PUT", COLOUR), &headers, b"\x1f\x8b\x08\x00", refused);
+        let rejected = (415, "unsupported-media-type", "Content-Encoding");
+        table.add(encoding, ("PUT", COLOUR), &headers, b"\x1f\x8b\x08\x00", rejected);
     }
 }
 
-fn schemas(table: &mut Table) {
+fn add_schema_cases(table: &mut CaseTable) {
     let subschemas: serde_json::Map<_, _> = (0..100_000).map(|number| (format!("p{number}"), json!({}))).collect();
-    for (what, schema) in [
+    for (description, schema) in [
         (
             "a schema from elsewhere",
             json!({"$ref": "https://example.com/schema.json"}),
@@ -217,11 +217,11 @@ fn schemas(table: &mut Table) {
             json!({"$schema": "http://json-schema.org/draft-03/schema#"}),
         ),
     ] {
-        table.schema(what, &schema);
+        table.schema(description, &schema);
     }
 }
 
-fn conditions_and_positions(table: &mut Table, cursor_of_others: &str) {
+fn add_parameter_cases(table: &mut CaseTable, cursor_of_others: &str) {
     let parameter = |field| (400, "invalid-parameter", field);
     for tag in ["blue", "\"sha256:zz\"", "W/\"x\"", "\"a\", \"b\""] {
         table.put_with("a tag that is none", &format!("if-match: {tag}"), parameter("If-Match"));
@@ -262,7 +262,7 @@ fn conditions_and_positions(table: &mut Table, cursor_of_others: &str) {
     );
 }
 
-fn framing(table: &mut Table) {
+fn add_framing_cases(table: &mut CaseTable) {
     let headers = "x-one: 1\r\n".repeat(1_000);
     table.get("a thousand headers", COLOUR, &headers, (431, "", ""));
     let headers = format!("x-long: {}\r\n", "y".repeat(1 << 20));
@@ -273,7 +273,7 @@ fn framing(table: &mut Table) {
     table.get("a path of a megabyte", &long, "", (431, "", ""));
     for method in ["POST", "OPTIONS", "TRACE", "PURGE"] {
         let headers = "x-http-method-override: PUT\r\n";
-        table.line(
+        table.add(
             "a method",
             (method, COLOUR),
             headers,
@@ -284,9 +284,9 @@ fn framing(table: &mut Table) {
     // Chunks win over the length (RFC 9112, 6.3), and nothing behind them passes for a second request.
     let both = "transfer-encoding: chunked\r\ncontent-length: 5\r\n";
     let smuggled = b"0\r\n\r\nGET /x HTTP/1.1\r\nhost: x\r\n\r\n";
-    table.line("a length and chunks", ("GET", COLOUR), both, smuggled, (200, "", ""));
+    table.add("a length and chunks", ("GET", COLOUR), both, smuggled, (200, "", ""));
     let chunks = "content-type: text/plain\r\ntransfer-encoding: chunked\r\n";
-    table.line(
+    table.add(
         "chunks that are none",
         ("PUT", COLOUR),
         chunks,
@@ -295,7 +295,7 @@ fn framing(table: &mut Table) {
     );
 }
 
-async fn site() -> Cluster {
+async fn setup() -> Cluster {
     let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
     cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
     cluster
@@ -312,14 +312,14 @@ fn send(address: &str, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(address).expect("the node listens");
     let reading = stream.try_clone().expect("a socket has two halves");
     reading.set_read_timeout(Some(DEADLINE)).expect("a timeout can be set");
-    let answer = std::thread::spawn(move || {
-        let (mut reading, mut answer) = (reading, Vec::new());
-        let _ = reading.read_to_end(&mut answer);
-        answer
+    let response = std::thread::spawn(move || {
+        let (mut reading, mut response) = (reading, Vec::new());
+        let _ = reading.read_to_end(&mut response);
+        response
     });
     let _ = stream.write_all(bytes);
-    let answer = answer.join().expect("the answer is read");
-    String::from_utf8_lossy(&answer).into_owned()
+    let response = response.join().expect("the answer is read");
+    String::from_utf8_lossy(&response).into_owned()
 }
 
 /// Memory of the node that is not given back.
@@ -332,19 +332,19 @@ fn resident_bytes(cluster: &mut Cluster) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_hostile_input_gets_its_documented_answer_and_changes_nothing() {
-    let mut cluster = site().await;
-    let told = events(&cluster).await;
+async fn hostile_input_gets_documented_response_and_changes_nothing() {
+    let mut cluster = setup().await;
+    let events_before = audit_event_count(&cluster).await;
     let page = cluster.api(0).get("/config/apps?limit=1").await.json();
     let cursor = page["pagination"]["nextCursor"]
         .as_str()
         .expect("a second page")
         .to_owned();
-    let mut table = Table {
+    let mut table = CaseTable {
         key: cluster.reader_key.clone(),
-        lines: Vec::new(),
+        cases: Vec::new(),
     };
-    for tail in PATHS {
+    for tail in INVALID_PATHS {
         for (method, route) in [
             ("GET", "config"),
             ("PUT", "config"),
@@ -358,32 +358,49 @@ async fn every_hostile_input_gets_its_documented_answer_and_changes_nothing() {
                 ""
             };
             let path = format!("/api/v1/{route}{tail}");
-            table.line("a path", (method, &path), headers, b"", (400, "invalid-path", "*"));
+            table.add("a path", (method, &path), headers, b"", (400, "invalid-path", "*"));
         }
     }
-    values(&mut table);
-    schemas(&mut table);
-    conditions_and_positions(&mut table, &cursor);
-    framing(&mut table);
+    add_value_cases(&mut table);
+    add_schema_cases(&mut table);
+    add_parameter_cases(&mut table, &cursor);
+    add_framing_cases(&mut table);
 
     let before = resident_bytes(&mut cluster);
     let address = cluster.http_address(0);
-    let mut wrong = Vec::new();
-    for line in &table.lines {
-        let answer = send(&address, &line.request);
-        let (status, problem) = parse(&answer);
-        let uri = format!("https://confman.io/problems/{}", line.kind);
-        let named = line.kind.is_empty() || problem["type"] == uri.as_str();
+    let mut failures = Vec::new();
+    for case in &table.cases {
+        let response = send(&address, &case.request);
+        let (status, problem) = parse_raw_response(&response);
+        let uri = format!("https://confman.io/problems/{}", case.kind);
+        let named = case.kind.is_empty() || problem["type"] == uri.as_str();
         let field = problem["field"].as_str().unwrap_or_default();
-        let field = matches!(line.field, "" | "*") || field == line.field;
-        if status != line.status || !named || !field {
-            wrong.push(format!("{}: {status} {problem}", line.what));
+        let field = matches!(case.field, "" | "*") || field == case.field;
+        if status != case.status || !named || !field {
+            failures.push(format!("{}: {status} {problem}", case.description));
         }
-        assert_eq!(answer.matches("HTTP/1.1 ").count(), 1, "{}: {answer}", line.what);
-        assert!(!answer.contains(&cluster.reader_key), "{}: a key comes back", line.what);
+        assert_eq!(
+            response.matches("HTTP/1.1 ").count(),
+            1,
+            "{}: {response}",
+            case.description
+        );
+        assert!(
+            !response.contains(&cluster.reader_key),
+            "{}: a key comes back",
+            case.description
+        );
     }
-    assert!(wrong.is_empty(), "{} lines:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(
+        failures.is_empty(),
+        "{} lines:\n{}",
+        failures.len(),
+        failures.join("\n")
+    );
     let after = resident_bytes(&mut cluster);
-    assert!(after < before + KEPT_BYTES, "{before} and then {after} bytes of memory");
-    assert_eq!(events(&cluster).await, told, "nothing was written");
+    assert!(
+        after < before + MAX_MEMORY_GROWTH_BYTES,
+        "{before} and then {after} bytes of memory"
+    );
+    assert_eq!(audit_event_count(&cluster).await, events_before, "nothing was written");
 }

@@ -17,19 +17,19 @@ use crate::wait::eventually;
 
 /// An answer, read to its end.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct HttpResponse {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     pub(crate) text: String,
 }
 
-impl Answer {
+impl HttpResponse {
     pub(crate) fn json(&self) -> serde_json::Value {
         serde_json::from_str(&self.text).expect("the answer is JSON")
     }
 
     /// One member of each item of a page.
-    pub(crate) fn of_items(&self, member: &str) -> Vec<serde_json::Value> {
+    pub(crate) fn item_fields(&self, member: &str) -> Vec<serde_json::Value> {
         let page = self.json();
         let items = page["items"].as_array().expect("items").iter();
         items.map(|item| item[member].clone()).collect()
@@ -71,12 +71,12 @@ impl Answer {
 
 /// The routes below `/api/v1` of one node, with the credential of one caller.
 #[derive(Clone)]
-pub(crate) struct Api {
+pub(crate) struct ApiClient {
     url: String,
     credential: Vec<(&'static str, String)>,
 }
 
-impl Api {
+impl ApiClient {
     pub(crate) fn anonymous(address: impl Display) -> Self {
         let (url, credential) = (format!("http://{address}/api/v1"), Vec::new());
         Self { url, credential }
@@ -95,57 +95,57 @@ impl Api {
         Self { url, credential }
     }
 
-    pub(crate) fn call(&self, method: Method, path: &str) -> Call {
-        let mut call = Call::new(method, format!("{}{path}", self.url), None);
-        call.headers.clone_from(&self.credential);
-        call
+    pub(crate) fn request(&self, method: Method, path: &str) -> HttpRequest {
+        let mut request = HttpRequest::new(method, format!("{}{path}", self.url), None);
+        request.headers.clone_from(&self.credential);
+        request
     }
 
-    pub(crate) fn get(&self, path: &str) -> Call {
-        self.call(Method::GET, path)
+    pub(crate) fn get(&self, path: &str) -> HttpRequest {
+        self.request(Method::GET, path)
     }
 
-    pub(crate) fn delete(&self, path: &str) -> Call {
-        self.call(Method::DELETE, path)
+    pub(crate) fn delete(&self, path: &str) -> HttpRequest {
+        self.request(Method::DELETE, path)
     }
 
-    pub(crate) fn put(&self, path: &str, body: impl Serialize) -> Call {
-        self.call(Method::PUT, path).json(body)
+    pub(crate) fn put(&self, path: &str, body: impl Serialize) -> HttpRequest {
+        self.request(Method::PUT, path).json(body)
     }
 
-    pub(crate) fn put_text(&self, path: &str, text: impl Into<Vec<u8>>) -> Call {
-        self.call(Method::PUT, path).body("text/plain", text)
+    pub(crate) fn put_text(&self, path: &str, text: impl Into<Vec<u8>>) -> HttpRequest {
+        self.request(Method::PUT, path).body("text/plain", text)
     }
 
-    pub(crate) fn post(&self, path: &str, body: impl Serialize) -> Call {
-        self.call(Method::POST, path).json(body)
+    pub(crate) fn post(&self, path: &str, body: impl Serialize) -> HttpRequest {
+        self.request(Method::POST, path).json(body)
     }
 
-    pub(crate) fn patch(&self, path: &str, body: impl Serialize) -> Call {
-        self.call(Method::PATCH, path).json(body)
+    pub(crate) fn patch(&self, path: &str, body: impl Serialize) -> HttpRequest {
+        self.request(Method::PATCH, path).json(body)
     }
 }
 
 /// A request to be sent. Awaiting it sends it, and fails the test unless an answer comes.
 #[derive(Clone)]
 #[must_use]
-pub(crate) struct Call {
+pub(crate) struct HttpRequest {
     method: Method,
     url: String,
     headers: Vec<(&'static str, String)>,
     body: Option<Vec<u8>>,
 }
 
-impl IntoFuture for Call {
-    type Output = Answer;
-    type IntoFuture = BoxFuture<'static, Answer>;
+impl IntoFuture for HttpRequest {
+    type Output = HttpResponse;
+    type IntoFuture = BoxFuture<'static, HttpResponse>;
 
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async { self.send().await.expect("an answer") })
     }
 }
 
-impl Call {
+impl HttpRequest {
     pub(crate) fn new(method: Method, url: impl Into<String>, key: Option<&str>) -> Self {
         Self {
             method,
@@ -170,17 +170,17 @@ impl Call {
     }
 
     /// Sends it again and again until the answer has this status and contains `text`.
-    pub(crate) async fn until(self, status: u16, text: &str) -> Answer {
+    pub(crate) async fn retry_until(self, status: u16, text: &str) -> HttpResponse {
         eventually(&format!("{} is answered with {status} {text}", self.url), async || {
-            let answer = self.clone().await;
-            let is_it = answer.status == status && answer.text.contains(text);
-            if is_it { Ok(answer) } else { Err(answer) }
+            let response = self.clone().await;
+            let is_expected = response.status == status && response.text.contains(text);
+            if is_expected { Ok(response) } else { Err(response) }
         })
         .await
     }
 
     /// Sends it; an error is the text of what went wrong on the way.
-    pub(crate) async fn send(self) -> Result<Answer, String> {
+    pub(crate) async fn send(self) -> Result<HttpResponse, String> {
         let mut request = client().request(self.method, &self.url);
         for (name, value) in self.headers {
             request = request.header(name, value);
@@ -189,7 +189,7 @@ impl Call {
             request = request.body(body);
         }
         let response = request.send().await.map_err(|error| format!("{error:?}"))?;
-        Ok(Answer {
+        Ok(HttpResponse {
             status: response.status().as_u16(),
             headers: response.headers().clone(),
             text: response.text().await.map_err(|error| format!("{error:?}"))?,
@@ -203,12 +203,12 @@ fn client() -> reqwest::Client {
 }
 
 /// For answers without an end.
-pub(crate) fn endless() -> reqwest::Client {
+pub(crate) fn streaming_client() -> reqwest::Client {
     builder().build().expect("a client can be built")
 }
 
 /// For many calls on one connection (HTTP/2).
-pub(crate) fn multiplexed() -> reqwest::Client {
+pub(crate) fn http2_client() -> reqwest::Client {
     let builder = builder().http2_prior_knowledge();
     builder.build().expect("a client can be built")
 }
@@ -218,8 +218,8 @@ fn builder() -> reqwest::ClientBuilder {
     reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy()
 }
 
-pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<Answer, String> {
-    Call::new(Method::GET, url, key).send().await
+pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<HttpResponse, String> {
+    HttpRequest::new(Method::GET, url, key).send().await
 }
 
 /// The typed client for the nodes at `urls`.
@@ -234,13 +234,13 @@ pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Cli
 }
 
 /// Sends bytes as they are and reads until the other side closes.
-pub(crate) fn raw(address: &str, bytes: &[u8]) -> String {
+pub(crate) fn send_raw(address: &str, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(address).expect("the node listens");
     stream
         .set_read_timeout(Some(Duration::from_mins(1)))
         .expect("a timeout can be set");
     stream.write_all(bytes).expect("the node reads what is sent");
-    let mut answer = Vec::new();
-    let _ = stream.read_to_end(&mut answer);
-    String::from_utf8_lossy(&answer).into_owned()
+    let mut response = Vec::new();
+    let _ = stream.read_to_end(&mut response);
+    String::from_utf8_lossy(&response).into_owned()
 }

@@ -8,9 +8,9 @@ use futures::future::join_all;
 
 use crate::catch_up::try_write;
 use crate::cluster::{Cluster, Settings};
-use crate::http::Answer;
+use crate::http::HttpResponse;
 use crate::metrics::metric;
-use crate::pressure::assert_sent_away;
+use crate::pressure::assert_overloaded;
 use crate::process::Process;
 use crate::wait::eventually;
 use crate::workflow::read_value;
@@ -19,7 +19,7 @@ use crate::workflow::read_value;
 struct HungDisk(Process);
 
 impl HungDisk {
-    async fn of(cluster: &mut Cluster, node: u8) -> Self {
+    async fn attach(cluster: &mut Cluster, node: u8) -> Self {
         let mut command = Command::new("strace");
         command.args(["-f", "-e", "trace=fsync,fdatasync"]);
         command.args(["-e", "inject=fsync,fdatasync:delay_enter=600000000"]);
@@ -34,47 +34,47 @@ impl HungDisk {
         Self(tracer)
     }
 
-    async fn goes_on(mut self) {
+    async fn release(mut self) {
         self.0.stop("-INT").await;
     }
 }
 
 /// Writes `key`; the answer, and how long it took.
-async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (Answer, Duration) {
-    let began = Instant::now();
-    let answer = try_write(cluster, node, key, value).await;
-    (answer, began.elapsed())
+async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (HttpResponse, Duration) {
+    let started = Instant::now();
+    let response = try_write(cluster, node, key, value).await;
+    (response, started.elapsed())
 }
 
 async fn wait_written(cluster: &Cluster, node: u8, key: &str, value: &str) {
     let path = format!("/config/apps/{key}");
-    cluster.api(node).put_text(&path, value).until(200, "").await;
+    cluster.api(node).put_text(&path, value).retry_until(200, "").await;
 }
 
 /// Waits until clients are sent to the other nodes because of the disk of this one.
-async fn wait_left_out(cluster: &Cluster, node: u8) {
+async fn wait_unready(cluster: &Cluster, node: u8) {
     let readiness = cluster.health(node, "/ready");
-    readiness.until(503, "the disk of this node is stalled").await;
+    readiness.retry_until(503, "the disk of this node is stalled").await;
     for other in (0..3).filter(|other| *other != node) {
         cluster.wait_ready(other).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_whose_disk_hangs_sends_writes_away_and_then_lets_another_node_lead() {
+async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
     let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
-    let disk = HungDisk::of(&mut cluster, leader).await;
+    let disk = HungDisk::attach(&mut cluster, leader).await;
     // The others commit what the leader only keeps in memory.
     let large = "v".repeat(1 << 20);
-    let (refused, took) = eventually("a write is refused", async || {
-        let answers = join_all((0..8).map(|_| put(&cluster, leader, "large", &large))).await;
-        let refused = answers.into_iter().find(|(answer, _)| answer.status != 200);
+    let (rejected, elapsed) = eventually("a write is refused", async || {
+        let responses = join_all((0..8).map(|_| put(&cluster, leader, "large", &large))).await;
+        let rejected = responses.into_iter().find(|(response, _)| response.status != 200);
         let queued = metric(&cluster, leader, "confman_log_queued_bytes").await;
-        refused.ok_or(queued)
+        rejected.ok_or(queued)
     })
     .await;
-    assert_sent_away(&refused, took);
+    assert_overloaded(&rejected, elapsed);
     assert_eq!(
         read_value(&cluster, leader, "colour", "stale").await,
         None,
@@ -84,42 +84,42 @@ async fn a_leader_whose_disk_hangs_sends_writes_away_and_then_lets_another_node_
     let other = (leader + 1) % 3;
     wait_written(&cluster, other, "colour", "blue").await;
     // The old one cannot even save that it leads no more.
-    wait_left_out(&cluster, leader).await;
+    wait_unready(&cluster, leader).await;
     let path = "/config/apps/colour?consistency=linearizable";
     let read = cluster.api(leader).get(path).await;
     assert_eq!(read.status, 503, "it does not know of the last write: {}", read.text);
 
-    disk.goes_on().await;
+    disk.release().await;
     wait_written(&cluster, leader, "colour", "green").await;
     cluster.wait_ready(leader).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_whose_disk_hangs_is_left_out_though_it_misses_the_change_of_the_leader() {
+async fn follower_with_hung_disk_is_unready_despite_leader_change() {
     let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     let (next, hung) = ((leader + 1) % 3, (leader + 2) % 3);
-    let disk = HungDisk::of(&mut cluster, hung).await;
+    let disk = HungDisk::attach(&mut cluster, hung).await;
     let next_id = cluster.status(next).await.expect("the status is served").node_id;
     let transfer = TransferBody { to: Some(next_id) };
-    let led = cluster.courier(leader).transfer_leader(&transfer).await;
-    led.expect("it is handed over");
+    let transferred = cluster.operator_client(leader).transfer_leader(&transfer).await;
+    transferred.expect("it is handed over");
     wait_written(&cluster, next, "colour", "blue").await;
-    wait_left_out(&cluster, hung).await;
+    wait_unready(&cluster, hung).await;
 
-    disk.goes_on().await;
+    disk.release().await;
     cluster.wait_ready(hung).await;
     wait_written(&cluster, hung, "colour", "green").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reads_go_on_when_every_disk_hangs() {
+async fn reads_continue_when_every_disk_hangs() {
     let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     wait_written(&cluster, leader, "colour", "blue").await;
     let mut disks = Vec::new();
     for node in 0..3 {
-        disks.push(HungDisk::of(&mut cluster, node).await);
+        disks.push(HungDisk::attach(&mut cluster, node).await);
     }
     // It waits for longer than a disk may take.
     let (unknown, _) = put(&cluster, leader, "colour", "green").await;
@@ -135,7 +135,7 @@ async fn reads_go_on_when_every_disk_hangs() {
         assert!(read.is_some(), "node {node} reads");
     }
     for disk in disks {
-        disk.goes_on().await;
+        disk.release().await;
     }
     wait_written(&cluster, leader, "colour", "green").await;
 }

@@ -10,14 +10,14 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Api;
+use crate::http::ApiClient;
 
 const ISSUER: &str = "https://issuer.example.com";
 
 /// An issuer of tokens that nodes never ask.
-pub(crate) struct Tokens(SigningKey);
+pub(crate) struct TokenIssuer(SigningKey);
 
-impl Tokens {
+impl TokenIssuer {
     pub(crate) fn new() -> Self {
         let mut seed = [3; 32];
         seed[..16].copy_from_slice(uuid::Uuid::new_v4().as_bytes());
@@ -43,15 +43,15 @@ impl Tokens {
     }
 
     /// The API of the first node, called with a token of `subject`.
-    pub(crate) fn api(&self, cluster: &Cluster, subject: &str) -> Api {
-        self.api_of(cluster, 0, subject)
+    pub(crate) fn api(&self, cluster: &Cluster, subject: &str) -> ApiClient {
+        self.api_for_node(cluster, 0, subject)
     }
 
-    pub(crate) fn api_of(&self, cluster: &Cluster, node: u8, subject: &str) -> Api {
+    pub(crate) fn api_for_node(&self, cluster: &Cluster, node: u8, subject: &str) -> ApiClient {
         cluster.api(node).with_token(&self.token(json!({"sub": subject})))
     }
 
-    fn api_with(&self, cluster: &Cluster, claims: Value) -> Api {
+    fn api_with_claims(&self, cluster: &Cluster, claims: Value) -> ApiClient {
         cluster.api(0).with_token(&self.token(claims))
     }
 
@@ -69,11 +69,11 @@ impl Tokens {
 }
 
 /// A cluster whose root admins, Ada and Bob, log in with tokens.
-pub(crate) async fn cluster(tokens: &Tokens) -> Cluster {
-    cluster_of(tokens, Settings::nodes(1)).await
+pub(crate) async fn cluster(tokens: &TokenIssuer) -> Cluster {
+    cluster_with_settings(tokens, Settings::nodes(1)).await
 }
 
-pub(crate) async fn cluster_of(tokens: &Tokens, settings: Settings) -> Cluster {
+pub(crate) async fn cluster_with_settings(tokens: &TokenIssuer, settings: Settings) -> Cluster {
     let cluster = Cluster::start(settings);
     let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
     let ready = cluster.ready(|body| {
@@ -84,21 +84,21 @@ pub(crate) async fn cluster_of(tokens: &Tokens, settings: Settings) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_admins_together_change_what_can_authenticate_a_person() {
-    let tokens = Tokens::new();
+async fn identity_change_needs_second_root_admin() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let anonymous = Api::anonymous(cluster.http_address(0));
+    let anonymous = ApiClient::anonymous(cluster.http_address(0));
     let path = "/admin/identity";
     anonymous.get("/whoami").await.assert_status(401);
-    let present = ada.get(path).await;
-    present.assert_status(200);
-    let mut wanted = present.json();
-    wanted["anonymousReads"] = json!(true);
-    let asked = ada.put(path, &wanted).await;
-    asked.assert_status(202);
-    let id = asked.json()["requestId"].as_str().expect("an id").to_owned();
-    assert_eq!(ada.get(path).await.json(), present.json(), "not yet");
+    let current = ada.get(path).await;
+    current.assert_status(200);
+    let mut desired = current.json();
+    desired["anonymousReads"] = json!(true);
+    let submitted = ada.put(path, &desired).await;
+    submitted.assert_status(202);
+    let id = submitted.json()["requestId"].as_str().expect("an id").to_owned();
+    assert_eq!(ada.get(path).await.json(), current.json(), "not yet");
 
     let request = bob.get(&format!("/publish-requests/{id}")).await;
     let decision = json!({"digest": request.json()["digest"]});
@@ -106,7 +106,7 @@ async fn two_admins_together_change_what_can_authenticate_a_person() {
     let own = ada.post(&approve, &decision).await;
     own.assert_problem(ProblemType::SelfApproval);
     bob.post(&approve, decision).await.assert_status(200);
-    assert_eq!(bob.get(path).await.json(), wanted, "now it is");
+    assert_eq!(bob.get(path).await.json(), desired, "now it is");
     let anyone = anonymous.get("/whoami").await;
     assert_eq!(
         anyone.json()["principal"],
@@ -118,22 +118,25 @@ async fn two_admins_together_change_what_can_authenticate_a_person() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_alias_that_another_admin_agrees_to_makes_two_logins_one_person() {
-    let tokens = Tokens::new();
+async fn approved_alias_maps_two_logins_to_one_user() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let ada = tokens.api(&cluster, "ada");
-    let present = ada.get("/admin/identity").await;
-    let mut wanted = present.json();
-    wanted["aliases"] = json!({"user:corp/ada-2": "user:corp/ada"});
-    let set = ada.put("/admin/identity", wanted).await;
+    let current = ada.get("/admin/identity").await;
+    let mut desired = current.json();
+    desired["aliases"] = json!({"user:corp/ada-2": "user:corp/ada"});
+    let set = ada.put("/admin/identity", desired).await;
     set.assert_status(202);
     let second = tokens.api(&cluster, "ada-2");
-    let alone = second.get("/whoami").await.json();
-    assert_eq!(alone["principal"], "user:corp/ada-2", "not before somebody else agreed");
+    let unaliased = second.get("/whoami").await.json();
+    assert_eq!(
+        unaliased["principal"], "user:corp/ada-2",
+        "not before somebody else agreed"
+    );
     let bob = tokens.api(&cluster, "bob");
     let request = format!("/publish-requests/{}", set.json()["requestId"].as_str().expect("an id"));
-    let asked = bob.get(&request).await;
-    let decision = json!({"digest": asked.json()["digest"]});
+    let pending = bob.get(&request).await;
+    let decision = json!({"digest": pending.json()["digest"]});
     let approve = format!("{request}/approve");
     bob.post(&approve, decision).await.assert_status(200);
     let whoami = second.get("/whoami").await.json();
@@ -149,8 +152,8 @@ async fn an_alias_that_another_admin_agrees_to_makes_two_logins_one_person() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn entra_tokens_log_in_with_200_groups_and_without_email_verified() {
-    let tokens = Tokens::new();
+async fn entra_token_with_200_groups_is_accepted() {
+    let tokens = TokenIssuer::new();
     let issuer = |name: &str, claim: &str, require_email_verified| Issuer {
         realm: name.to_owned(),
         url: format!("{ISSUER}{}", if name == "corp" { "" } else { "/other" }),
@@ -169,7 +172,7 @@ async fn entra_tokens_log_in_with_200_groups_and_without_email_verified() {
         .await;
     let groups: Vec<_> = (0..200).map(|_| uuid::Uuid::new_v4().to_string()).collect();
     let padding = "x".repeat(1200);
-    let ada = tokens.api_with(
+    let ada = tokens.api_with_claims(
         &cluster,
         json!({"email": "ada@example.com", "groups": groups, "aio": padding}),
     );
@@ -183,18 +186,18 @@ async fn entra_tokens_log_in_with_200_groups_and_without_email_verified() {
     );
 
     let overage = json!({"email": "ci@proj.iam.gserviceaccount.com", "_claim_names": {"groups": "src1"}});
-    let whoami = tokens.api_with(&cluster, overage).get("/whoami").await.json();
+    let whoami = tokens.api_with_claims(&cluster, overage).get("/whoami").await.json();
     assert_eq!(
         (&whoami["groupsOverage"], &whoami["person"]),
         (&json!(true), &json!(false))
     );
-    let unverified = tokens.api_with(&cluster, json!({"email": "ada@example.com", "email_verified": false}));
+    let unverified = tokens.api_with_claims(&cluster, json!({"email": "ada@example.com", "email_verified": false}));
     unverified.get("/whoami").await.assert_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_retry_gets_the_first_answer_although_that_call_removed_the_callers_role() {
-    let tokens = Tokens::new();
+async fn retry_replays_response_after_caller_loses_role() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, eve) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "eve"));
     let settings = |admin: &str| json!({"governance": {"inherit": true, "roles": {"admin": [admin]}}});

@@ -6,23 +6,23 @@ use confman_core::ids::Timestamp;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
-use crate::http::{Api, typed_client};
-use crate::writing::Dev;
+use crate::http::{ApiClient, typed_client};
+use crate::writing::DevNode;
 
 /// A node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
-async fn teams() -> Dev {
-    let dev = Dev::start().await;
+async fn setup() -> DevNode {
+    let dev = DevNode::start().await;
     for path in ["/teams", "/teams/a", "/teams/b"] {
         let governance = json!({"inherit": true, "roles": {"editor": ["key:bot", "key:teams/a/bot"]}});
-        dev.namespace(path, governance).await;
+        dev.create_namespace(path, governance).await;
     }
     dev
 }
 
-impl Dev {
+impl DevNode {
     /// The API as a person of dev mode calls it.
-    fn person(&self, name: &str) -> Api {
-        let people = confman_node::cli::dev::People::of(self.folder.path()).expect("the people are there");
+    fn user(&self, name: &str) -> ApiClient {
+        let people = confman_node::cli::dev::DevUsers::load(self.dir.path()).expect("the people are there");
         self.api.with_token(&people.token(name))
     }
 
@@ -38,24 +38,24 @@ impl Dev {
     }
 
     /// The key of an admin of `/shop`, which it makes, and of nothing else.
-    async fn lead_of_shop(&self) -> String {
+    async fn shop_admin_key(&self) -> String {
         let governance = json!({"inherit": true, "roles": {"admin": ["key:shop/lead"]}});
-        self.namespace("/shop", governance).await;
+        self.create_namespace("/shop", governance).await;
         self.issue("shop/lead", json!({"namespace": "/shop"}), None).await
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_issued_key_works_within_its_scope_and_nowhere_else() {
-    let dev = teams().await;
+async fn issued_key_works_only_within_its_scope() {
+    let dev = setup().await;
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
     let bot = dev.api.with_key(&key);
     assert!(key.starts_with("confman_test_"), "{key}");
     let draft = |path: &str| format!("/drafts{path}/colour");
     bot.put(&draft("/teams/a"), "blue").await.assert_status(200);
     for outside in ["/teams", "/teams/b"] {
-        let refused = bot.put(&draft(outside), "blue").await;
-        assert_eq!(refused.status, 404, "{outside}: {}", refused.text);
+        let rejected = bot.put(&draft(outside), "blue").await;
+        assert_eq!(rejected.status, 404, "{outside}: {}", rejected.text);
         let hidden = bot.get(&format!("/config{outside}")).await;
         assert_eq!(hidden.status, 404, "{outside}: {}", hidden.text);
     }
@@ -67,40 +67,40 @@ async fn an_issued_key_works_within_its_scope_and_nowhere_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_for_reading_writes_nothing_whatever_its_roles_allow() {
-    let dev = teams().await;
+async fn read_only_key_cannot_write_despite_roles() {
+    let dev = setup().await;
     let key = dev.issue("bot", json!({"readOnly": true}), None).await;
     let bot = dev.api.with_key(&key);
     bot.get("/config/teams/a").await.assert_status(200);
-    let refused = bot.put("/drafts/teams/a/colour", "blue").await;
-    refused.assert_problem(ProblemType::Forbidden);
+    let rejected = bot.put("/drafts/teams/a/colour", "blue").await;
+    rejected.assert_problem(ProblemType::Forbidden);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_ends_when_it_was_said_to() {
-    let dev = teams().await;
-    let end = Timestamp::from_millis(now().as_millis() + 4_000);
-    let key = dev.issue("bot", json!({}), Some(end)).await;
+async fn key_is_rejected_after_expiry() {
+    let dev = setup().await;
+    let expiry = Timestamp::from_millis(now().as_millis() + 4_000);
+    let key = dev.issue("bot", json!({}), Some(expiry)).await;
     let bot = dev.api.with_key(&key);
     let before = bot.get("/whoami").await;
     before.assert_status(200);
-    assert_eq!(before.json()["expiresAt"], json!(end));
-    let ended = bot.get("/whoami").until(401, "").await;
-    assert!(ended.problem().detail.contains("expired"), "{}", ended.text);
-    let body = json!({"name": "late", "environment": "test", "expiresAt": end});
+    assert_eq!(before.json()["expiresAt"], json!(expiry));
+    let expired = bot.get("/whoami").retry_until(401, "").await;
+    assert!(expired.problem().detail.contains("expired"), "{}", expired.text);
+    let body = json!({"name": "late", "environment": "test", "expiresAt": expiry});
     dev.api.post("/keys", body).await.assert_field("expiresAt");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
-    let dev = teams().await;
+async fn keys_are_listed_without_hashes_and_revoked_permanently() {
+    let dev = setup().await;
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
     let bot = dev.api.with_key(&key);
     dev.issue("other", json!({}), None).await;
     assert_eq!(bot.get("/keys").await.status, 404, "an editor administers nothing");
     bot.get("/whoami").await.assert_status(200);
     let listed = dev.api.get("/keys").await;
-    let names = listed.of_items("name");
+    let names = listed.item_fields("name");
     assert_eq!(names, ["other", "teams/a/bot"]);
     assert!(listed.json()["items"][1]["lastUsedAt"].is_string(), "{}", listed.text);
     assert!(listed.json()["items"][0].get("lastUsedAt").is_none(), "{}", listed.text);
@@ -123,9 +123,9 @@ async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
     let url = format!("http://{}", dev.node.addresses().http);
     let client = typed_client(&[url], &dev.key, std::time::Duration::from_mins(1));
     client.revoke_key("teams/a/bot").await.expect("it is revoked");
-    let refused = bot.get("/whoami").await;
-    refused.assert_status(401);
-    assert!(refused.problem().detail.contains("revoked"), "{}", refused.text);
+    let rejected = bot.get("/whoami").await;
+    rejected.assert_status(401);
+    assert!(rejected.problem().detail.contains("revoked"), "{}", rejected.text);
     let page = client.issued_keys(&Paging::default()).await.expect("a page");
     let bot = page
         .items
@@ -143,8 +143,8 @@ async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_waits_with_a_key_that_is_revoked_learns_nothing_more() {
-    let dev = teams().await;
+async fn long_poll_with_revoked_key_returns_unauthorized() {
+    let dev = setup().await;
     let put = |value: &'static str| dev.api.put("/config/teams/a/colour", value);
     let written = put("blue").await;
     written.assert_status(200);
@@ -167,43 +167,43 @@ async fn whoever_waits_with_a_key_that_is_revoked_learns_nothing_more() {
         assert!((200..300).contains(&revoked.status), "{}", revoked.text);
         put("red").await
     };
-    let (answer, _) = tokio::join!(waiting, revoking);
-    answer.assert_status(401);
+    let (response, _) = tokio::join!(waiting, revoking);
+    response.assert_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pages_of_keys_tell_of_no_key_that_the_caller_does_not_administer() {
-    let dev = teams().await;
-    let lead = dev.lead_of_shop().await;
+async fn key_listing_hides_keys_outside_caller_scope() {
+    let dev = setup().await;
+    let admin_key = dev.shop_admin_key().await;
     dev.issue("other", json!({}), None).await;
-    let page = dev.api.with_key(&lead).get("/keys?limit=1").await;
-    let names = page.of_items("name");
+    let page = dev.api.with_key(&admin_key).get("/keys?limit=1").await;
+    let names = page.item_fields("name");
     assert_eq!(names, ["shop/lead"], "{}", page.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_schema_that_the_caller_may_not_read_can_be_neither_tried_nor_bound() {
-    let dev = teams().await;
+async fn unreadable_schema_cannot_be_bound_or_dry_run() {
+    let dev = setup().await;
     let schema = json!({"properties": {"colour": {"const": "what only /teams/b knows"}}});
     dev.api.put("/schemas/teams/b", schema).await.assert_status(200);
-    let lead = dev.lead_of_shop().await;
+    let admin_key = dev.shop_admin_key().await;
     let binding = json!({"schema": {"stored": {"path": "/teams/b", "revision": 1}}});
     for path in ["/namespaces/shop:schema?dryRun=true", "/namespaces/shop:schema"] {
-        let refused = dev.api.with_key(&lead).put(path, binding.clone()).await;
-        assert_eq!(refused.status, 404, "{path}: {}", refused.text);
+        let rejected = dev.api.with_key(&admin_key).put(path, binding.clone()).await;
+        assert_eq!(rejected.status, 404, "{path}: {}", rejected.text);
     }
     let tried = dev.api.put("/namespaces/shop:schema?dryRun=true", binding);
     assert_eq!(tried.await.status, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
-    let dev = teams().await;
-    let file = dev.folder.path().join("admin");
+async fn keys_command_issues_lists_revokes_and_reports_errors() {
+    let dev = setup().await;
+    let file = dev.dir.path().join("admin");
     std::fs::write(&file, format!("{}\n", dev.key)).expect("the file can be written");
     let url = format!("http://{}", dev.node.addresses().http);
     let keys = async |arguments: &[&str]| {
-        let mut command = tokio::process::Command::new(crate::process::PROGRAM);
+        let mut command = tokio::process::Command::new(crate::process::NODE_BINARY);
         command.arg("keys").args(arguments).args(["--server", &url]);
         let output = command.arg("--api-key-file").arg(&file).output().await;
         let output = output.expect("the program runs");
@@ -234,18 +234,18 @@ async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
     let (_, listed, _) = keys(&["list"]).await;
     assert!(listed.contains("revoked"), "{listed}");
     std::fs::write(&file, &key).expect("the file can be written");
-    let (refused, _, errors) = keys(&["list"]).await;
-    assert!(!refused && errors.contains("revoked"), "{errors}");
+    let (rejected, _, errors) = keys(&["list"]).await;
+    assert!(!rejected && errors.contains("revoked"), "{errors}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_call_says_and_nobody_honours_is_refused_and_not_passed_over() {
-    let dev = teams().await;
+async fn unsupported_request_options_are_rejected_not_ignored() {
+    let dev = setup().await;
     let age = dev.api.get("/config/teams/a?maxAge=5s").await;
     assert_eq!(age.status, 200, "a node that is alone is never behind: {}", age.text);
 
-    let by_order = dev.api.post("/namespaces", json!(["/teams/c", []])).await;
-    by_order.assert_problem(ProblemType::InvalidBody);
+    let positional = dev.api.post("/namespaces", json!(["/teams/c", []])).await;
+    positional.assert_problem(ProblemType::InvalidBody);
     let conditional = dev.api.post("/rollback/teams/a/colour", json!({"toVersion": 1}));
     conditional.header("if-match", "\"1\"").await.assert_field("If-Match");
     let twice = dev
@@ -256,25 +256,25 @@ async fn what_a_call_says_and_nobody_honours_is_refused_and_not_passed_over() {
     twice.assert_field("Idempotency-Key");
 
     for (body, status) in [(1, 200), (1, 200), (2, 409)] {
-        let call = dev.api.put("/config/teams/a/colour", body);
-        let answer = call.header("idempotency-key", "same").await;
-        answer.assert_status(status);
+        let request = dev.api.put("/config/teams/a/colour", body);
+        let response = request.header("idempotency-key", "same").await;
+        response.assert_status(status);
         if status == 409 {
-            answer.assert_problem(ProblemType::IdempotencyKeyReused);
+            response.assert_problem(ProblemType::IdempotencyKeyReused);
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_approves_what_was_overtaken_is_told_so_and_how_to_ask_again() {
-    let dev = teams().await;
+async fn approving_superseded_request_explains_how_to_resubmit() {
+    let dev = setup().await;
     let governance = json!({"inherit": true, "roles": {"editor": ["key:bot"]}, "workflow": {"requireApproval": true, "minApprovers": 1}});
-    dev.namespace("/shop", governance).await;
-    let [ada, bob] = ["ada", "bob"].map(|name| dev.person(name));
-    let ask = json!({"namespace": "/shop", "key": "colour", "value": null});
+    dev.create_namespace("/shop", governance).await;
+    let [ada, bob] = ["ada", "bob"].map(|name| dev.user(name));
+    let body = json!({"namespace": "/shop", "key": "colour", "value": null});
     let (first, second) = (
-        ada.post("/publish-requests", ask.clone()).await,
-        ada.post("/publish-requests", ask).await,
+        ada.post("/publish-requests", body.clone()).await,
+        ada.post("/publish-requests", body).await,
     );
     assert_eq!(
         (first.status, second.status),
@@ -288,12 +288,12 @@ async fn who_approves_what_was_overtaken_is_told_so_and_how_to_ask_again() {
         bob.post(&path, json!({"digest": request["digest"]})).await
     };
     assert_eq!(approve(&first.json()).await.json()["state"], "Published");
-    let overtaken = approve(&second.json()).await;
-    overtaken.assert_status(409);
-    overtaken.assert_problem(ProblemType::Superseded);
+    let superseded = approve(&second.json()).await;
+    superseded.assert_status(409);
+    superseded.assert_problem(ProblemType::Superseded);
     assert!(
-        overtaken.problem().detail.contains("ask again for colour"),
+        superseded.problem().detail.contains("ask again for colour"),
         "{}",
-        overtaken.text
+        superseded.text
     );
 }

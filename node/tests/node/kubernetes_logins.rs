@@ -18,18 +18,18 @@ use parking_lot::Mutex;
 use serde_json::value::to_raw_value;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Api, typed_client};
+use crate::http::{ApiClient, typed_client};
 use crate::people::Stamper;
-use crate::workflow::{APPS, declare_apps, request_of};
+use crate::workflow::{APPS, declare_apps, expect_request};
 
 /// Hands out prepared logins, and counts them.
 #[derive(Clone, Default)]
-struct Prepared {
+struct FakeLoginProvider {
     logins: Arc<Mutex<Vec<Login>>>,
     taken: Arc<AtomicUsize>,
 }
 
-impl LoginProvider for Prepared {
+impl LoginProvider for FakeLoginProvider {
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>> {
         self.taken.fetch_add(1, Ordering::Relaxed);
         let next = self.logins.lock().pop().expect("a login was prepared");
@@ -49,16 +49,20 @@ fn client(cluster: &Cluster, index: u8, session: Session) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn login_reads_and_drafts_through_a_follower_but_never_reviews() {
+async fn login_can_read_and_draft_but_never_review() {
     let cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
     let submission = cluster.stamper.submit("request-1", "ada", APPS, "limit", "1");
-    let submitted = cluster.courier_for_all().submit(&submission).await.expect("ada may");
+    let submitted = cluster
+        .operator_client_for_all()
+        .submit(&submission)
+        .await
+        .expect("ada may");
     cluster.wait_all_applied(submitted.position.index).await;
-    let request = request_of(submitted.outcome);
+    let request = expect_request(submitted.outcome);
     let (apps, key) = (request.namespace.clone(), ConfigKey::parse("other").expect("a key"));
     for index in [cluster.follower().await, cluster.leader().await] {
-        let session = Session::new(login(&cluster.stamper, "bob"), Prepared::default());
+        let session = Session::new(login(&cluster.stamper, "bob"), FakeLoginProvider::default());
         let bob = client(&cluster, index, session);
         let me = bob.whoami().await.expect("the login is accepted");
         assert_eq!(me.principal.to_string(), "user:bob");
@@ -66,13 +70,13 @@ async fn login_reads_and_drafts_through_a_follower_but_never_reviews() {
         let value = || NewValue::Json(to_raw_value(&index).expect("JSON"));
         let drafted = bob.write_draft(&apps, &key, value(), Precondition::Any).await;
         drafted.expect("a publisher writes drafts");
-        for refused in [
+        for rejected in [
             bob.approve(&request.id, request.digest, None).await.map(drop),
             bob.reject(&request.id, None, None).await.map(drop),
             bob.publish(&request.id, request.digest, None).await.map(drop),
             bob.write_value(&apps, &key, value(), Precondition::Any).await.map(drop),
         ] {
-            let error = refused.expect_err("only through Kubernetes");
+            let error = rejected.expect_err("only through Kubernetes");
             let problem = error.problem().expect("a node answered");
             assert_eq!(problem.kind(), Some(ProblemType::Forbidden), "{error}");
             assert!(problem.detail.contains("Kubernetes login"), "{error}");
@@ -81,7 +85,7 @@ async fn login_reads_and_drafts_through_a_follower_but_never_reviews() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn login_token_is_bound_to_its_key_and_request_and_is_renewed() {
+async fn token_is_bound_to_key_and_request_and_renews() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
     let (own, other) = ([1; 32], [2; 32]);
@@ -93,10 +97,10 @@ async fn login_token_is_bound_to_its_key_and_request_and_is_renewed() {
         let header = |name: &str| (name == "content-type").then(|| "application/json".to_owned());
         let request = RequestHead::new("PUT", "/api/v1/drafts/apps/limit".to_owned(), header);
         let token = LoginToken::sign(stamp, private_key, (request, b"1"), ago(signed));
-        Api::anonymous(cluster.http_address(0)).with_token(&token.encode())
+        ApiClient::anonymous(cluster.http_address(0)).with_token(&token.encode())
     };
     let (good, path) = (token(&own, (0, 0)), "/drafts/apps/limit");
-    for (call, detail) in [
+    for (request, detail) in [
         (token(&other, (0, 0)).put(path, 1), "not signed with the key"),
         (token(&own, (LoginStatement::LIFETIME_MS, 0)).put(path, 1), "expired"),
         (token(&own, (0, 90_000)).put(path, 1), "within a minute"),
@@ -104,7 +108,7 @@ async fn login_token_is_bound_to_its_key_and_request_and_is_renewed() {
         (good.put("/drafts/apps/other", 1), "another request"),
         (good.get(path), "another request"),
     ] {
-        let problem = call.await.problem();
+        let problem = request.await.problem();
         assert_eq!((problem.status, problem.field.as_deref()), (401, Some(PROBLEM_FIELD)));
         assert!(problem.detail.contains(detail), "{detail}: {}", problem.detail);
     }
@@ -112,7 +116,7 @@ async fn login_token_is_bound_to_its_key_and_request_and_is_renewed() {
     assert!(accepted.status < 300, "{}", accepted.text);
 
     // A watch connects with a login that the node refuses, and goes on with the next one.
-    let provider = Prepared::default();
+    let provider = FakeLoginProvider::default();
     provider.logins.lock().push(login(&cluster.stamper, "ada"));
     let untrusted = login(&Stamper::new(&cluster.id), "ada");
     let ada = client(&cluster, 0, Session::new(untrusted, provider.clone()));

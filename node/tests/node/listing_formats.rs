@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::writing::Dev;
+use crate::writing::DevNode;
 
 const LISTINGS: [&str; 15] = [
     "/config",
@@ -22,9 +22,9 @@ const LISTINGS: [&str; 15] = [
     "/admin/stamp-keys",
 ];
 
-async fn shop() -> Dev {
-    let dev = Dev::start().await;
-    dev.namespace("/shop", json!({"inherit": true})).await;
+async fn setup() -> DevNode {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/shop", json!({"inherit": true})).await;
     for (path, value) in [
         ("/config/shop/rate", json!(1000)),
         ("/config/shop/country", json!("no")),
@@ -37,8 +37,8 @@ async fn shop() -> Dev {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_listing_is_the_same_document_in_yaml() {
-    let dev = shop().await;
+async fn yaml_listing_matches_json_listing() {
+    let dev = setup().await;
     for path in LISTINGS {
         let json = dev.api.get(path).await;
         json.assert_status(200);
@@ -48,15 +48,19 @@ async fn every_listing_is_the_same_document_in_yaml() {
         let parsed: Value = serde_yaml::from_str(&yaml.text).expect("YAML");
         assert_eq!(parsed, json.json(), "{path}");
         assert_eq!(yaml.header("cache-control"), json.header("cache-control"), "{path}");
-        for answer in [&json, &yaml] {
-            assert_eq!((answer.header("vary"), answer.header("etag")), ("accept", ""), "{path}");
+        for response in [&json, &yaml] {
+            assert_eq!(
+                (response.header("vary"), response.header("etag")),
+                ("accept", ""),
+                "{path}"
+            );
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn listing_is_json_unless_yaml_is_preferred() {
-    let dev = shop().await;
+    let dev = setup().await;
     let browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
     for path in LISTINGS {
         let json = dev.api.get(path).await;
@@ -68,20 +72,20 @@ async fn listing_is_json_unless_yaml_is_preferred() {
             "",
             "application/yaml, application/json",
         ] {
-            let answer = dev.api.get(path).header("accept", accept).await;
-            assert_eq!(answer.header("content-type"), "application/json", "{path} {accept}");
-            assert_eq!(answer.text, json.text, "{path} {accept}");
+            let response = dev.api.get(path).header("accept", accept).await;
+            assert_eq!(response.header("content-type"), "application/json", "{path} {accept}");
+            assert_eq!(response.text, json.text, "{path} {accept}");
         }
     }
     for accept in ["text/yaml", "application/json;q=0.5, application/x-yaml"] {
-        let answer = dev.api.get("/config/shop").header("accept", accept).await;
-        assert_eq!(answer.header("content-type"), "application/yaml", "{accept}");
+        let response = dev.api.get("/config/shop").header("accept", accept).await;
+        assert_eq!(response.header("content-type"), "application/yaml", "{accept}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_polls_and_audit_exports_vary_by_accept() {
-    let dev = shop().await;
+    let dev = setup().await;
     let index = dev.api.get("/config/shop").await.index();
     let unchanged = dev.api.get(&format!("/config/shop?wait=1ms&index={index}")).await;
     assert_eq!((unchanged.status, unchanged.header("vary")), (304, "accept"));

@@ -5,14 +5,14 @@ use confman_node::auth::api_keys::generate;
 use confman_oidc_testing::{Server, Signer};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Api, Call};
+use crate::http::{ApiClient, HttpRequest};
 
-fn whoami(cluster: &Cluster, key: &str) -> Call {
+fn whoami(cluster: &Cluster, key: &str) -> HttpRequest {
     cluster.api(0).with_key(key).get("/whoami")
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_carries_one_credential_and_a_bad_one_is_named() {
+async fn multiple_or_invalid_credentials_are_rejected() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     let key = cluster.reader_key.as_str();
     assert_eq!(whoami(&cluster, key).await.status, 200);
@@ -22,17 +22,17 @@ async fn a_request_carries_one_credential_and_a_bad_one_is_named() {
     // {"alg":"ES256"} and {"iss":"https://stranger"} with a signature of nothing.
     let token = "Bearer eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJodHRwczovL3N0cmFuZ2VyIn0.AAAA";
     let huge = format!("Bearer {}", "a".repeat(13_000));
-    let anonymous = Api::anonymous(cluster.http_address(0));
+    let anonymous = ApiClient::anonymous(cluster.http_address(0));
     for bad in [token, "Bearer", "Bearer nonsense", "Basic dTpw", huge.as_str()] {
-        let answer = anonymous.get("/whoami").header("authorization", bad).await;
-        assert_eq!(answer.status, 401, "{bad:.40}: {}", answer.text);
-        assert_eq!(answer.problem().field.as_deref(), Some("Authorization"), "{bad:.40}");
-        assert!(answer.header("www-authenticate").contains("Bearer"), "{bad:.40}");
+        let response = anonymous.get("/whoami").header("authorization", bad).await;
+        assert_eq!(response.status, 401, "{bad:.40}: {}", response.text);
+        assert_eq!(response.problem().field.as_deref(), Some("Authorization"), "{bad:.40}");
+        assert!(response.header("www-authenticate").contains("Bearer"), "{bad:.40}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_a_restart_a_neighbours_wrong_key_throttles_no_valid_credential() {
+async fn throttling_spares_valid_credentials_after_restart() {
     let settings = Settings {
         login_failures: 5,
         ..Settings::nodes(1)
@@ -51,12 +51,12 @@ async fn after_a_restart_a_neighbours_wrong_key_throttles_no_valid_credential() 
         cluster.api(0).with_token(&token).get("/whoami")
     };
     for valid in [whoami(&cluster, &cluster.reader_key), with_token(&signer)] {
-        let throttled = wrong.clone().until(429, "").await;
+        let throttled = wrong.clone().retry_until(429, "").await;
         throttled.assert_problem(ProblemType::RateLimited);
         let seconds: u64 = throttled.header("retry-after").parse().expect("a number of seconds");
         assert!((1..=3).contains(&seconds), "{seconds}");
         valid.await.assert_status(200);
     }
-    with_token(&forger).until(429, "").await;
+    with_token(&forger).retry_until(429, "").await;
     with_token(&signer).await.assert_status(200);
 }

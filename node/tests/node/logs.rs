@@ -5,31 +5,31 @@ use std::process::{Command, Stdio};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::dev_mode::read_welcome;
-use crate::http::{Call, raw};
-use crate::process::{PROGRAM, Process};
+use crate::dev_mode::read_banner;
+use crate::http::{HttpRequest, send_raw};
+use crate::process::{NODE_BINARY, Process};
 use crate::wait::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_json_log_names_the_callers_id_and_never_a_credential() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let path = folder.path().join("log");
-    let mut command = Command::new(PROGRAM);
+async fn json_log_has_correlation_id_and_no_credentials() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let path = dir.path().join("log");
+    let mut command = Command::new(NODE_BINARY);
     command
         .args(["dev", "--port", "0", "--log-format", "json"])
         .env("CONFMAN_LOG", "trace")
         .stdout(Stdio::piped());
     let mut process = Process::start(command, &path);
-    let welcome = read_welcome(&mut process);
-    let url = format!("{}/api/v1/config/greeting", welcome.url);
+    let banner = read_banner(&mut process);
+    let url = format!("{}/api/v1/config/greeting", banner.url);
     let wrong_key = "confman_prod_wrong-key-canary";
     let value = "value-canary";
     let mut traces = Vec::new();
-    for (id, key, status) in [("order-17", welcome.key.as_str(), 200), ("order-18", wrong_key, 401)] {
-        let call = Call::new(Method::PUT, url.clone(), Some(key)).header("x-correlation-id", id);
-        let answer = call.body("text/plain", value).await;
-        assert_eq!((answer.status, answer.header("x-correlation-id")), (status, id));
-        traces.push(answer.header("traceparent")[3..35].to_owned());
+    for (id, key, status) in [("order-17", banner.key.as_str(), 200), ("order-18", wrong_key, 401)] {
+        let request = HttpRequest::new(Method::PUT, url.clone(), Some(key)).header("x-correlation-id", id);
+        let response = request.body("text/plain", value).await;
+        assert_eq!((response.status, response.header("x-correlation-id")), (status, id));
+        traces.push(response.header("traceparent")[3..35].to_owned());
     }
     let line = eventually("the refusal is in the log", async || {
         let log = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
@@ -50,30 +50,36 @@ async fn a_json_log_names_the_callers_id_and_never_a_credential() {
             "{line}"
         );
     }
-    for secret in [welcome.key.as_str(), wrong_key, value] {
+    for secret in [banner.key.as_str(), wrong_key, value] {
         assert!(!log.contains(secret), "{secret} is in the log");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn answers_without_a_route_carry_the_callers_id_and_bad_ids_are_replaced() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(PROGRAM);
+async fn correlation_id_is_echoed_or_replaced_when_invalid() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let mut command = Command::new(NODE_BINARY);
     command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::start(command, &folder.path().join("log"));
-    let welcome = read_welcome(&mut process);
+    let mut process = Process::start(command, &dir.path().join("log"));
+    let banner = read_banner(&mut process);
     for (method, path, status) in [(Method::GET, "/nothing", 404), (Method::DELETE, "/health", 405)] {
-        let call = Call::new(method, format!("{}{path}", welcome.url), None).header("x-correlation-id", "order-19");
-        let answer = call.await;
-        assert_eq!((answer.status, answer.header("x-correlation-id")), (status, "order-19"));
+        let request =
+            HttpRequest::new(method, format!("{}{path}", banner.url), None).header("x-correlation-id", "order-19");
+        let response = request.await;
+        assert_eq!(
+            (response.status, response.header("x-correlation-id")),
+            (status, "order-19")
+        );
     }
-    let address = welcome.url.trim_start_matches("http://");
+    let address = banner.url.trim_start_matches("http://");
     for bad in ["two words", "tab\there", "caf\u{e9}", &"x".repeat(129)] {
         let request =
             format!("GET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\nX-Correlation-Id: {bad}\r\n\r\n");
-        let answer = raw(address, request.as_bytes());
-        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-        let header = answer.lines().find_map(|line| line.strip_prefix("x-correlation-id: "));
+        let response = send_raw(address, request.as_bytes());
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+        let header = response
+            .lines()
+            .find_map(|line| line.strip_prefix("x-correlation-id: "));
         let id = header.expect("an id is made");
         assert!(
             id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),

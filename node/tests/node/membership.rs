@@ -11,63 +11,63 @@ use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Answer;
-use crate::status::{at, running};
+use crate::http::HttpResponse;
+use crate::status::{member_at, start_admin_cluster};
 use crate::wait::eventually;
-use crate::workflow::reader;
+use crate::workflow::reader_client;
 
 const MEMBERSHIP: &str = "/admin/membership";
 
-pub(crate) async fn post(cluster: &Cluster, node: u8, path: &str, body: &Value) -> Answer {
+pub(crate) async fn post(cluster: &Cluster, node: u8, path: &str, body: &Value) -> HttpResponse {
     cluster.api(node).post(path, body).await
 }
 
-pub(crate) async fn put(cluster: &Cluster, node: u8, key: &str) -> Answer {
+pub(crate) async fn put(cluster: &Cluster, node: u8, key: &str) -> HttpResponse {
     cluster.api(node).put(&format!("/config/{key}"), 1).await
 }
 
 pub(crate) async fn status(cluster: &Cluster, node: u8) -> ClusterStatusView {
-    let status = reader(cluster, node).cluster_status().await;
+    let status = reader_client(cluster, node).cluster_status().await;
     status.expect("the status is served")
 }
 
-async fn id_of(cluster: &Cluster, asked: u8, node: u8) -> String {
-    let status = status(cluster, asked).await;
-    at(&status, &cluster.peer_address(node)).node_id.clone()
+async fn member_id(cluster: &Cluster, via: u8, node: u8) -> String {
+    let status = status(cluster, via).await;
+    member_at(&status, &cluster.peer_address(node)).node_id.clone()
 }
 
 /// Starts `node` and asks `asked` for it to be a member until it votes.
-pub(crate) async fn join(cluster: &mut Cluster, asked: u8, node: u8) {
+pub(crate) async fn join(cluster: &mut Cluster, via: u8, node: u8) {
     cluster.start_node(node);
     let body = json!({"add": cluster.peer_address(node)});
-    cluster.api(asked).post(MEMBERSHIP, body).until(200, "").await;
+    cluster.api(via).post(MEMBERSHIP, body).retry_until(200, "").await;
     cluster.wait_ready(node).await;
 }
 
 /// Asks for `node` to be a member until it is told to come back with an empty volume.
-async fn wait_refused(cluster: &Cluster, node: u8) {
+async fn wait_join_rejected(cluster: &Cluster, node: u8) {
     let body = json!({"add": cluster.peer_address(node)});
     let joining = cluster.api(0).post(MEMBERSHIP, body);
-    joining.until(409, "empty its data directory").await;
+    joining.retry_until(409, "empty its data directory").await;
 }
 
-async fn leave(cluster: &mut Cluster, asked: u8, node: u8) {
-    let id = id_of(cluster, asked, node).await;
+async fn leave(cluster: &mut Cluster, via: u8, node: u8) {
+    let id = member_id(cluster, via, node).await;
     let body = json!({"remove": id});
-    let answer = post(cluster, asked, MEMBERSHIP, &body).await;
-    answer.assert_status(200);
-    let view: MembershipView = serde_json::from_value(answer.json()).expect("the view");
+    let response = post(cluster, via, MEMBERSHIP, &body).await;
+    response.assert_status(200);
+    let view: MembershipView = serde_json::from_value(response.json()).expect("the view");
     assert_eq!((view.node_id, view.state), (id, MembershipState::Removed));
     cluster.kill(node);
 }
 
 /// Writes a key after the other, on another node when one fails, and counts those that were acknowledged.
-pub(crate) struct Writer {
+pub(crate) struct BackgroundWriter {
     stop: Arc<AtomicBool>,
     task: JoinHandle<usize>,
 }
 
-impl Writer {
+impl BackgroundWriter {
     pub(crate) fn start(cluster: &Cluster) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let apis: Vec<_> = cluster.running_nodes().map(|node| cluster.api(node)).collect();
@@ -77,9 +77,9 @@ impl Writer {
             let mut apis = apis.iter().cycle();
             let mut api = apis.next().expect("a node runs");
             while !stopped.load(Ordering::Relaxed) {
-                let call = api.put(&format!("/config/key-{acknowledged}"), 1);
+                let request = api.put(&format!("/config/key-{acknowledged}"), 1);
                 // A write without a verdict is sent again, under the same name.
-                if call.send().await.is_ok_and(|answer| answer.status == 200) {
+                if request.send().await.is_ok_and(|response| response.status == 200) {
                     acknowledged += 1;
                 } else {
                     api = apis.next().expect("it begins anew");
@@ -99,23 +99,26 @@ impl Writer {
 pub(crate) async fn assert_reads(cluster: &Cluster, node: u8, keys: usize) {
     for key in 0..keys {
         let path = format!("/config/key-{key}?consistency=linearizable");
-        let answer = cluster.api(node).get(&path).await;
-        assert_eq!(answer.status, 200, "key-{key} on node {node}: {}", answer.text);
-        assert_eq!(answer.json()["value"], 1, "key-{key} on node {node}");
+        let response = cluster.api(node).get(&path).await;
+        assert_eq!(response.status, 200, "key-{key} on node {node}: {}", response.text);
+        assert_eq!(response.json()["value"], 1, "key-{key} on node {node}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_grows_to_five_shrinks_to_one_and_grows_again_while_writes_go_on() {
-    let mut cluster = running(Settings::nodes(3).with_spares(2).direct_writes()).await;
-    let writer = Writer::start(&cluster);
+async fn cluster_grows_and_shrinks_under_write_load() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).with_spares(2).direct_writes()).await;
+    let writer = BackgroundWriter::start(&cluster);
     join(&mut cluster, 1, 3).await;
     join(&mut cluster, 2, 4).await;
     assert_eq!(status(&cluster, 0).await.members.len(), 5);
 
-    let four = id_of(&cluster, 0, 4).await;
-    let led = post(&cluster, 0, "/admin/transfer-leader", &json!({"to": four})).await;
-    assert_eq!((led.status, led.json()["leader"].clone()), (200, json!(four)));
+    let four = member_id(&cluster, 0, 4).await;
+    let transferred = post(&cluster, 0, "/admin/transfer-leader", &json!({"to": four})).await;
+    assert_eq!(
+        (transferred.status, transferred.json()["leader"].clone()),
+        (200, json!(four))
+    );
     // The leader is removed too: it hands over first.
     for node in [4, 3, 2, 1] {
         leave(&mut cluster, 0, node).await;
@@ -125,10 +128,10 @@ async fn a_cluster_grows_to_five_shrinks_to_one_and_grows_again_while_writes_go_
 
     // What a removed member still has may not come back.
     cluster.start_node(1);
-    wait_refused(&cluster, 1).await;
+    wait_join_rejected(&cluster, 1).await;
     cluster.lose_volume(1);
     join(&mut cluster, 0, 1).await;
-    std::fs::remove_dir_all(cluster.data_folder(2)).expect("the folder was there");
+    std::fs::remove_dir_all(cluster.data_dir(2)).expect("the folder was there");
     join(&mut cluster, 0, 2).await;
 
     let written = writer.stop().await;
@@ -139,9 +142,9 @@ async fn a_cluster_grows_to_five_shrinks_to_one_and_grows_again_while_writes_go_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_operator_lets_members_come_lead_and_go() {
-    let mut cluster = running(Settings::nodes(1).with_spares(2)).await;
-    let courier = cluster.courier(0);
+async fn operator_adds_members_transfers_leadership_and_removes() {
+    let mut cluster = start_admin_cluster(Settings::nodes(1).with_spares(2)).await;
+    let node_client = cluster.operator_client(0);
     for node in [1, 2] {
         cluster.start_node(node);
         let add = MembershipBody {
@@ -149,7 +152,7 @@ async fn the_operator_lets_members_come_lead_and_go() {
             remove: None,
         };
         eventually(&format!("node {node} votes"), async || {
-            let joined = courier
+            let joined = node_client
                 .change_membership(&add)
                 .await
                 .map_err(|error| error.to_string())?;
@@ -159,28 +162,28 @@ async fn the_operator_lets_members_come_lead_and_go() {
         })
         .await;
     }
-    let second = id_of(&cluster, 0, 1).await;
+    let second = member_id(&cluster, 0, 1).await;
     let transfer = TransferBody {
         to: Some(second.clone()),
     };
-    let led = courier.transfer_leader(&transfer).await.expect("it is handed over");
-    assert_eq!(led.leader, second);
+    let transferred = node_client.transfer_leader(&transfer).await.expect("it is handed over");
+    assert_eq!(transferred.leader, second);
     let remove = MembershipBody {
         add: None,
         remove: Some(second),
     };
-    let left = courier.change_membership(&remove).await.expect("it leaves");
+    let left = node_client.change_membership(&remove).await.expect("it leaves");
     assert_eq!(left.state, MembershipState::Removed);
     assert_eq!(status(&cluster, 0).await.members.len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was_one() {
-    let mut cluster = running(Settings::nodes(1).with_spares(1).direct_writes()).await;
+async fn removed_member_cannot_rejoin_from_pre_join_volume() {
+    let mut cluster = start_admin_cluster(Settings::nodes(1).with_spares(1).direct_writes()).await;
     cluster.start_node(1);
     eventually("the spare node answers", async || cluster.status(1).await).await;
     cluster.kill(1);
-    let (volume, copy) = (cluster.data_folder(1), cluster.path("copy"));
+    let (volume, copy) = (cluster.data_dir(1), cluster.path("copy"));
     let copied = Command::new("cp").arg("-a").arg(&volume).arg(&copy).status();
     assert!(copied.expect("cp runs").success());
     join(&mut cluster, 0, 1).await;
@@ -192,15 +195,15 @@ async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was
     // Nor after a restart of those who removed it.
     cluster.kill(0);
     cluster.start_ready(0).await;
-    wait_refused(&cluster, 1).await;
+    wait_join_rejected(&cluster, 1).await;
     assert_eq!(status(&cluster, 0).await.members.len(), 1);
     cluster.lose_volume(1);
     join(&mut cluster, 0, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_joins_although_its_first_join_was_replicated_to_it_without_a_quorum() {
-    let mut cluster = running(Settings::nodes(3).with_spares(1)).await;
+async fn node_rejoins_after_first_join_lost_quorum() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).with_spares(1)).await;
     let leader = cluster.leader().await;
     cluster.start_node(3);
     eventually("the spare node answers", async || cluster.status(3).await).await;
@@ -209,9 +212,9 @@ async fn a_node_joins_although_its_first_join_was_replicated_to_it_without_a_quo
         cluster.kill(node);
     }
     // The admin API would check for a quorum first.
-    let (courier, add) = (cluster.courier(leader), Some(cluster.peer_address(3)));
+    let (node_client, add) = (cluster.operator_client(leader), Some(cluster.peer_address(3)));
     let add = MembershipBody { add, remove: None };
-    let uncommitted = tokio::spawn(async move { courier.change_membership(&add).await.is_ok() });
+    let uncommitted = tokio::spawn(async move { node_client.change_membership(&add).await.is_ok() });
     eventually("the spare node has log entries", async || {
         let status = cluster.status(3).await.map_err(|error| error.to_string())?;
         (status.last_log_index > 0).then_some(()).ok_or(format!("{status:?}"))
@@ -224,37 +227,41 @@ async fn a_node_joins_although_its_first_join_was_replicated_to_it_without_a_quo
     }
     cluster.wait_ready(followers[0]).await;
     let add = json!({"add": cluster.peer_address(3)});
-    cluster.api(followers[0]).post(MEMBERSHIP, add).until(200, "").await;
+    cluster
+        .api(followers[0])
+        .post(MEMBERSHIP, add)
+        .retry_until(200, "")
+        .await;
     cluster.wait_ready(3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_with_another_history_under_the_same_cluster_id_does_not_join() {
-    let mut cluster = running(Settings::nodes(1).with_spares(1)).await;
+async fn node_with_conflicting_history_cannot_join() {
+    let mut cluster = start_admin_cluster(Settings::nodes(1).with_spares(1)).await;
     let mut other = Cluster::prepare_with_id(Settings::nodes(1), cluster.id.as_str());
     other.start_node(0);
     let mut other = other.ready(|_| {}).await;
     other.kill(0);
     let copied = Command::new("cp")
         .arg("-a")
-        .args([other.data_folder(0), cluster.data_folder(1)])
+        .args([other.data_dir(0), cluster.data_dir(1)])
         .status();
     assert!(copied.expect("cp runs").success());
     cluster.start_node(1);
-    wait_refused(&cluster, 1).await;
+    wait_join_rejected(&cluster, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_that_lost_its_volume_comes_back_under_another_id_by_itself() {
-    let mut cluster = running(Settings::nodes(3).direct_writes().early_snapshots()).await;
-    let writer = Writer::start(&cluster);
-    let lost = id_of(&cluster, 0, 2).await;
+async fn member_with_lost_volume_rejoins_under_new_id() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes().early_snapshots()).await;
+    let writer = BackgroundWriter::start(&cluster);
+    let lost = member_id(&cluster, 0, 2).await;
     cluster.lose_volume(2);
     cluster.start_node(2);
     let address = cluster.peer_address(2);
     eventually("the member is replaced", async || {
         let status = status(&cluster, 0).await;
-        let member = at(&status, &address);
+        let member = member_at(&status, &address);
         let votes = matches!(member.role, MemberRole::Follower | MemberRole::Leader);
         let is_replaced = status.members.len() == 3 && member.node_id != lost && votes;
         is_replaced.then_some(()).ok_or(format!("{status:?}"))
@@ -266,16 +273,16 @@ async fn a_member_that_lost_its_volume_comes_back_under_another_id_by_itself() {
     cluster.start_ready(2).await;
     // Its vote counts: without the other one writes still go on.
     cluster.kill(1);
-    cluster.api(2).put("/config/after", 1).until(200, "").await;
+    cluster.api(2).put("/config/after", 1).retry_until(200, "").await;
     let written = writer.stop().await;
     assert_reads(&cluster, 2, written).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason() {
-    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
-    let refused = async |body: Value| post(&cluster, 0, MEMBERSHIP, &body).await.problem();
-    let nobody = refused(json!({"add": "127.0.0.1:1"})).await;
+async fn invalid_or_unsafe_membership_change_is_rejected() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
+    let rejected = async |body: Value| post(&cluster, 0, MEMBERSHIP, &body).await.problem();
+    let nobody = rejected(json!({"add": "127.0.0.1:1"})).await;
     assert_eq!(nobody.kind(), Some(ProblemType::Conflict));
     assert!(nobody.detail.contains("127.0.0.1:1 cannot join"), "{}", nobody.detail);
     for (body, field) in [
@@ -284,14 +291,14 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
         (json!({"add": "no-port"}), "add"),
         (json!({"remove": "first"}), "remove"),
     ] {
-        let problem = refused(body).await;
+        let problem = rejected(body).await;
         assert_eq!(
             (problem.kind(), problem.field.as_deref()),
             (Some(ProblemType::InvalidBody), Some(field))
         );
     }
     assert_eq!(
-        refused(json!({"remove": "17"})).await.kind(),
+        rejected(json!({"remove": "17"})).await.kind(),
         Some(ProblemType::NotFound)
     );
     let member = post(&cluster, 1, MEMBERSHIP, &json!({"add": cluster.peer_address(2)})).await;
@@ -308,25 +315,29 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
         unreachable!("three nodes");
     };
     let (other, dead_id) = (
-        id_of(&cluster, leader, other).await,
-        id_of(&cluster, leader, dead).await,
+        member_id(&cluster, leader, other).await,
+        member_id(&cluster, leader, dead).await,
     );
     cluster.kill(dead);
     // At once: that it answered a moment ago says nothing.
-    let given_away = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
-    let problem = given_away.problem();
+    let removal = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
+    let problem = removal.problem();
     assert_eq!(problem.kind(), Some(ProblemType::Conflict), "{}", problem.detail);
     assert!(problem.detail.contains("would lose quorum"), "{}", problem.detail);
-    let offered = post(&cluster, leader, "/admin/transfer-leader", &json!({"to": dead_id})).await;
-    assert_eq!(offered.status, 409, "a dead node takes no leadership: {}", offered.text);
+    let transfer = post(&cluster, leader, "/admin/transfer-leader", &json!({"to": dead_id})).await;
+    assert_eq!(
+        transfer.status, 409,
+        "a dead node takes no leadership: {}",
+        transfer.text
+    );
     assert_eq!(status(&cluster, leader).await.members.len(), 3);
     let written = put(&cluster, leader, "after").await;
     assert_eq!(written.status, 200, "the cluster goes on: {}", written.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_snapshot_is_taken_when_an_admin_asks() {
-    let cluster = running(Settings::nodes(1)).await;
+async fn admin_can_trigger_snapshot() {
+    let cluster = start_admin_cluster(Settings::nodes(1)).await;
     let taken = post(&cluster, 0, "/admin/snapshot", &json!({})).await;
     taken.assert_status(200);
     let index = taken.json()["snapshotIndex"].as_u64().expect("an index");

@@ -12,18 +12,18 @@ use http_body_util::StreamBody;
 use hyper::body::Frame;
 use tokio::sync::Semaphore;
 
-use crate::bad_input::parse;
+use crate::bad_input::parse_raw_response;
 use crate::catch_up::cluster;
 use crate::cluster::{Cluster, Settings};
-use crate::http::{multiplexed, raw};
+use crate::http::{http2_client, send_raw};
 use crate::wait::eventually;
 
 async fn small_node() -> Cluster {
-    cluster(Settings::nodes(1).with_variable("CONFMAN_MEMORY_LIMIT", (256_u64 << 20).to_string())).await
+    cluster(Settings::nodes(1).with_env("CONFMAN_MEMORY_LIMIT", (256_u64 << 20).to_string())).await
 }
 
 /// A chunked write up to its first chunk, which has `bytes` bytes.
-fn unfinished(cluster: &Cluster, bytes: usize) -> String {
+fn partial_chunked_request(cluster: &Cluster, bytes: usize) -> String {
     format!(
         "PUT /api/v1/config/apps/chunked HTTP/1.1\r\nhost: x\r\nx-api-key: {}\r\nconnection: close\r\n\
          content-type: text/plain\r\ntransfer-encoding: chunked\r\n\r\n{bytes:x}\r\n{}\r\n",
@@ -32,16 +32,18 @@ fn unfinished(cluster: &Cluster, bytes: usize) -> String {
     )
 }
 
-fn stalled(cluster: &Cluster, bytes: usize) -> TcpStream {
+fn open_stalled_upload(cluster: &Cluster, bytes: usize) -> TcpStream {
     let mut stream = TcpStream::connect(cluster.http_address(0)).expect("the node listens");
-    stream.write_all(unfinished(cluster, bytes).as_bytes()).expect("sent");
+    stream
+        .write_all(partial_chunked_request(cluster, bytes).as_bytes())
+        .expect("sent");
     stream
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writes_that_wait_do_not_block_others_on_their_http2_connection() {
+async fn waiting_writes_do_not_block_http2_connection() {
     let cluster = small_node().await;
-    let (client, sent) = (multiplexed(), Arc::new(Semaphore::new(0)));
+    let (client, sent) = (http2_client(), Arc::new(Semaphore::new(0)));
     let writes = (0..12).map(async |number| {
         let url = format!("http://{}/api/v1/config/apps/key-{number}", cluster.http_address(0));
         let request = client.put(url).header("x-api-key", &cluster.reader_key);
@@ -64,29 +66,33 @@ async fn writes_that_wait_do_not_block_others_on_their_http2_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_chunked_body_reserves_memory_only_once_it_is_large() {
+async fn chunked_body_reserves_memory_only_when_large() {
     let cluster = small_node().await;
     let chunked = |bytes| {
-        let request = unfinished(&cluster, bytes) + "0\r\n\r\n";
-        parse(&raw(&cluster.http_address(0), request.as_bytes())).0
+        let request = partial_chunked_request(&cluster, bytes) + "0\r\n\r\n";
+        parse_raw_response(&send_raw(&cluster.http_address(0), request.as_bytes())).0
     };
     let api = cluster.api(0);
     let large = || api.put_text("/config/apps/large", "x".repeat(5_000));
 
-    let _small = [5, 4_096].map(|bytes| stalled(&cluster, bytes));
+    let _small = [5, 4_096].map(|bytes| open_stalled_upload(&cluster, bytes));
     assert_eq!(chunked(100_000), 200);
     let stored = api.get("/config/apps/chunked").await;
     assert!(stored.text.contains(&"x".repeat(100_000)), "the body is whole");
     large().await.assert_status(200);
 
-    let blocking = stalled(&cluster, 4_097);
-    let refused = eventually("the budget is used up", async || {
-        let answer = large().await;
-        if answer.status == 200 { Err(answer) } else { Ok(answer) }
+    let blocking = open_stalled_upload(&cluster, 4_097);
+    let rejected = eventually("the budget is used up", async || {
+        let response = large().await;
+        if response.status == 200 {
+            Err(response)
+        } else {
+            Ok(response)
+        }
     })
     .await;
-    refused.assert_problem(ProblemType::RateLimited);
-    assert_eq!(refused.header("retry-after"), "1");
+    rejected.assert_problem(ProblemType::RateLimited);
+    assert_eq!(rejected.header("retry-after"), "1");
     assert_eq!(chunked(5), 200);
     api.get("/config/apps/large").await.assert_status(200);
 

@@ -9,32 +9,32 @@ use confman_core::access::Role;
 use confman_node::telemetry::metrics::{CONTENT_TYPE, Metrics};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, get};
+use crate::http::{HttpResponse, get};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// The value of the metric `name` on node `index`.
 pub(crate) async fn metric(cluster: &Cluster, index: u8, name: &str) -> Result<u64, String> {
     let text = scrape(cluster, index).await?.text;
-    let value = value(&text, name).ok_or(format!("no {name}"))?;
+    let value = sample_value(&text, name).ok_or(format!("no {name}"))?;
     value.parse().map_err(|error| format!("{name} {value}: {error}"))
 }
 
 /// Waits until the value of that metric is as wanted.
-pub(crate) async fn wait_metric(cluster: &Cluster, index: u8, name: &str, is_wanted: impl Fn(u64) -> bool) {
+pub(crate) async fn wait_metric(cluster: &Cluster, index: u8, name: &str, predicate: impl Fn(u64) -> bool) {
     eventually(&format!("{name} is as wanted"), async || {
         let value = metric(cluster, index, name).await?;
-        is_wanted(value).then_some(()).ok_or(value.to_string())
+        predicate(value).then_some(()).ok_or(value.to_string())
     })
     .await;
 }
 
-pub(crate) async fn scrape(cluster: &Cluster, index: u8) -> Result<Answer, String> {
+pub(crate) async fn scrape(cluster: &Cluster, index: u8) -> Result<HttpResponse, String> {
     get(&format!("http://{}/metrics", cluster.metrics_address(index)), None).await
 }
 
 /// The value of the first sample of `name`, with the labels it is written with, if any.
-fn value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+fn sample_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let line = text
         .lines()
         .find(|line| line.split(' ').next() == Some(name) || line.split([' ', '{']).next() == Some(name))?;
@@ -58,18 +58,18 @@ async fn make_traffic(cluster: &Cluster) {
         "/canary-route",
         "/api/v1/whoami?canary-query=1",
     ] {
-        let answer = get(&url(path), Some(&cluster.reader_key)).await.expect("an answer");
-        assert!(answer.status >= 400, "{path}");
+        let response = get(&url(path), Some(&cluster.reader_key)).await.expect("an answer");
+        assert!(response.status >= 400, "{path}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_running_node_shows_every_metric_and_no_label_is_unbounded() {
+async fn all_metrics_are_exposed_with_bounded_labels() {
     let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
     make_traffic(&cluster).await;
-    let answer = scrape(&cluster, 0).await.expect("an answer");
-    assert_eq!(answer.header("content-type"), CONTENT_TYPE);
-    let text = answer.text;
+    let response = scrape(&cluster, 0).await.expect("an answer");
+    assert_eq!(response.header("content-type"), CONTENT_TYPE);
+    let text = response.text;
     assert!(text.ends_with("# EOF\n"), "the exposition is whole");
     for row in Metrics::default().rows() {
         let samples: Vec<_> = samples(&text).filter(|sample| sample.family() == row.name).collect();
@@ -101,29 +101,30 @@ async fn a_running_node_shows_every_metric_and_no_label_is_unbounded() {
         ("confman_proposal_refusals_total{rejection=\"PreconditionFailed\"}", "1"),
         ("confman_audit_events_total{action=\"ConfigUnreviewed\"}", "1"),
     ] {
-        assert_eq!(value(&text, name), Some(expected), "{name}");
+        assert_eq!(sample_value(&text, name), Some(expected), "{name}");
     }
-    let commits = value(&text, "confman_raft_commit_duration_seconds_count").and_then(|count| count.parse().ok());
+    let commits =
+        sample_value(&text, "confman_raft_commit_duration_seconds_count").and_then(|count| count.parse().ok());
     assert!(
         commits >= Some(4_u64),
         "bootstrap, declaration and two writes were committed: {commits:?}"
     );
     let age: Option<f64> =
-        value(&text, "confman_raft_quorum_acknowledged_age_seconds").and_then(|age| age.parse().ok());
+        sample_value(&text, "confman_raft_quorum_acknowledged_age_seconds").and_then(|age| age.parse().ok());
     assert!(age.is_some_and(f64::is_finite), "a quorum has confirmed the leader");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn waiting_for_a_change_is_no_latency() {
+async fn long_poll_wait_is_excluded_from_latency() {
     let cluster = crate::catch_up::cluster(Settings::nodes(1)).await;
     let index = crate::catch_up::write(&cluster, 0, "colour", "blue").await;
     let path = format!("/config/apps/colour?wait=1s&index={index}");
     cluster.api(0).get(&path).await.assert_status(304);
     let text = scrape(&cluster, 0).await.expect("an answer").text;
     let route = "method=\"GET\",route=\"/api/v1/config/{*path}\"";
-    let took = value(&text, &format!("confman_http_request_duration_seconds_sum{{{route}}}"));
-    let took: Option<f64> = took.and_then(|took| took.parse().ok());
-    assert!(took.is_some_and(|took| took < 1.0), "{took:?} in {text}");
+    let latency = sample_value(&text, &format!("confman_http_request_duration_seconds_sum{{{route}}}"));
+    let latency: Option<f64> = latency.and_then(|latency| latency.parse().ok());
+    assert!(latency.is_some_and(|latency| latency < 1.0), "{latency:?} in {text}");
 }
 
 /// One line of the exposition.
@@ -183,22 +184,27 @@ fn is_bounded(label: &str, value: &str) -> bool {
     }
 }
 
-const BEGIN: &str = "<!-- metrics: generated from node/src/telemetry/metrics by `make generate` -->\n\n";
-const END: &str = "\n<!-- end of metrics -->\n";
+const TABLE_BEGIN_MARKER: &str = "<!-- metrics: generated from node/src/telemetry/metrics by `make generate` -->\n\n";
+const TABLE_END_MARKER: &str = "\n<!-- end of metrics -->\n";
 
-fn documentation(file: &str) -> std::path::PathBuf {
+fn docs_path(file: &str) -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(file)
 }
 
 #[test]
-fn the_committed_table_of_metrics_is_that_of_the_code() {
-    let path = documentation("reference/metrics.md");
+fn committed_metrics_table_matches_code() {
+    let path = docs_path("reference/metrics.md");
     let committed = std::fs::read_to_string(&path).expect("the page is there");
     let (above, rest) = committed
-        .split_once(BEGIN)
+        .split_once(TABLE_BEGIN_MARKER)
         .expect("the page says where the table begins");
-    let (_, below) = rest.split_once(END).expect("the page says where the table ends");
-    let generated = format!("{above}{BEGIN}{}{END}{below}", Metrics::default().table());
+    let (_, below) = rest
+        .split_once(TABLE_END_MARKER)
+        .expect("the page says where the table ends");
+    let generated = format!(
+        "{above}{TABLE_BEGIN_MARKER}{}{TABLE_END_MARKER}{below}",
+        Metrics::default().table()
+    );
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, &generated).expect("the page can be written");
     } else {
@@ -210,7 +216,7 @@ fn the_committed_table_of_metrics_is_that_of_the_code() {
 }
 
 #[test]
-fn rules_and_dashboard_name_only_metrics_that_there_are() {
+fn alerts_and_dashboard_reference_only_existing_metrics() {
     let metrics = Metrics::default();
     let known = |word: &str| {
         metrics.rows().iter().any(|row| {
@@ -225,7 +231,7 @@ fn rules_and_dashboard_name_only_metrics_that_there_are() {
         "../charts/confman/observability/alerts.yaml",
         "../charts/confman/observability/dashboard.json",
     ] {
-        let text = std::fs::read_to_string(documentation(file)).expect("the file is there");
+        let text = std::fs::read_to_string(docs_path(file)).expect("the file is there");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
         let named: BTreeSet<_> = words.filter(|word| word.starts_with("confman_")).collect();
         assert!(named.len() > 4, "{file} names metrics");
@@ -237,8 +243,8 @@ fn rules_and_dashboard_name_only_metrics_that_there_are() {
 }
 
 #[test]
-fn the_page_says_of_each_alert_what_to_do() {
-    let read = |file: &str| std::fs::read_to_string(documentation(file)).expect("the file is there");
+fn every_alert_has_runbook_entry() {
+    let read = |file: &str| std::fs::read_to_string(docs_path(file)).expect("the file is there");
     let page = read("operations/monitoring.md");
     for file in ["alerts.yaml", "operator-alerts.yaml"] {
         let rules = read(&format!("../charts/confman/observability/{file}"));

@@ -15,9 +15,9 @@ use self::gateway::Gateway;
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::metric;
 use crate::proxy::Proxy;
-use crate::recovery::{assert_succeeded, back_up, call, confman_node, new_cluster, put, start, value};
+use crate::recovery::{assert_succeeded, back_up, new_cluster, put, run_node_command, send_request, start, value};
 use crate::s3::S3Server;
-use crate::status::running;
+use crate::status::start_admin_cluster;
 
 type Environment = Vec<(&'static str, String)>;
 
@@ -25,12 +25,12 @@ type Environment = Vec<(&'static str, String)>;
 async fn cluster(environment: &Environment) -> Cluster {
     let mut settings = Settings::nodes(1).direct_writes();
     settings.environment.clone_from(environment);
-    let settings = settings.with_variable("CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
-    running(settings.with_variable("CONFMAN_BACKUP_KEEP", "1")).await
+    let settings = settings.with_env("CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
+    start_admin_cluster(settings.with_env("CONFMAN_BACKUP_KEEP", "1")).await
 }
 
 async fn backups(cluster: &Cluster) -> Vec<BackupView> {
-    let listed = call(cluster, Method::GET, "/admin/backups", None).await;
+    let listed = send_request(cluster, Method::GET, "/admin/backups", None).await;
     let listed: BackupsView = serde_json::from_str(&listed.text).expect("a list");
     listed.items
 }
@@ -55,13 +55,13 @@ async fn back_up_prune_and_restore(environment: &Environment) {
     assert_eq!(backups(&old).await, [second]);
 
     let mut new = new_cluster();
-    assert_succeeded(&confman_node(&new, &["restore"], environment));
+    assert_succeeded(&run_node_command(&new, &["restore"], environment));
     start(&mut new).await;
     assert_eq!(value(&new, "last").await, Some(json!("kept")));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn s3_is_pruned_without_bulk_delete_and_failed_pruning_is_reported() {
+async fn s3_prunes_without_bulk_delete_and_reports_failures() {
     let gateway = Gateway::start().await;
     let cluster = cluster(&gateway.s3_environment()).await;
     let first = back_up(&cluster).await;
@@ -86,20 +86,20 @@ async fn s3_is_pruned_without_bulk_delete_and_failed_pruning_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_incomplete_backup_is_deleted_before_the_next_one_needs_its_space() {
+async fn incomplete_backup_is_deleted_before_next_upload() {
     let gateway = Gateway::start().await;
     let cluster = cluster(&gateway.s3_environment()).await;
     let leftover = format!("backups/confman/{}/20200101T000000000Z-1/log", cluster.id);
-    assert_eq!(gateway.call(Method::PUT, &leftover).await, 200);
+    assert_eq!(gateway.request_upstream(Method::PUT, &leftover).await, 200);
     // As a bucket over its quota does.
     gateway.deny(Some((Method::PUT, "")));
-    let failed = call(&cluster, Method::POST, "/admin/backup", None).await;
+    let failed = send_request(&cluster, Method::POST, "/admin/backup", None).await;
     failed.assert_status(500);
-    assert_eq!(gateway.call(Method::GET, &leftover).await, 404);
+    assert_eq!(gateway.request_upstream(Method::GET, &leftover).await, 404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn backups_go_through_the_egress_proxy() {
+async fn backups_use_egress_proxy() {
     let s3 = S3Server::start().await;
     let proxy = Proxy::start("s3.test", s3.address.parse().expect("an address")).await;
     let mut environment = s3.environment("s3://backups/confman");
@@ -113,7 +113,7 @@ async fn backups_go_through_the_egress_proxy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn gcs_works_with_a_service_account_key() {
+async fn gcs_works_with_service_account_key() {
     let gateway = Gateway::start().await;
     let email = "backups@project.iam.gserviceaccount.com";
     let rsa = include_str!("../../oidc-testing/rsa-key.base64").trim();
@@ -138,7 +138,7 @@ async fn gcs_works_with_a_service_account_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "installs Azurite with npm: `make azure-backups`"]
-async fn long_azure_works_with_an_account_key() {
+async fn long_azure_works_with_account_key() {
     let azurite = Azurite::start().await;
     let mut environment = azurite.environment("az://backups/confman");
     environment.extend([

@@ -6,16 +6,16 @@ use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
 use crate::membership::{post, put};
-use crate::status::{comparing_every, running};
+use crate::status::{start_admin_cluster, start_with_compare_interval};
 use crate::wait::eventually;
 
 /// Writes one value, copies the volume of `node`, and writes others, which `node` has too; log index of the last.
-async fn copy_and_go_on(cluster: &mut Cluster, node: u8) -> u64 {
+async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     assert_eq!(put(cluster, node, "before").await.status, 200);
     cluster.kill(node);
     let copied = Command::new("cp")
         .arg("-a")
-        .arg(cluster.data_folder(node))
+        .arg(cluster.data_dir(node))
         .arg(cluster.path("copy"))
         .status();
     assert!(copied.expect("cp runs").success());
@@ -32,16 +32,16 @@ async fn copy_and_go_on(cluster: &mut Cluster, node: u8) -> u64 {
 
 /// Starts `node`, which was killed, with the copy instead of its volume.
 fn start_with_copy(cluster: &mut Cluster, node: u8) {
-    let volume = cluster.data_folder(node);
+    let volume = cluster.data_dir(node);
     std::fs::remove_dir_all(&volume).expect("the folder was there");
     std::fs::rename(cluster.path("copy"), &volume).expect("the copy takes its place");
     cluster.start_node(node);
 }
 
 /// `node`, which was started with an old copy, must not run.
-async fn assert_refused(cluster: &mut Cluster, node: u8) {
-    let ended = cluster.process(node).end().await;
-    assert!(!ended.success());
+async fn assert_old_volume_rejected(cluster: &mut Cluster, node: u8) {
+    let status = cluster.process(node).wait_exit().await;
+    assert!(!status.success());
     let log = cluster.log(node);
     assert!(log.contains("the volume was restored from an old copy"), "{log}");
 }
@@ -52,20 +52,20 @@ async fn compare_and_kill_all(cluster: &mut Cluster, index: u64) {
     (0..3).for_each(|node| cluster.kill(node));
 }
 
-fn third(one: u8, other: u8) -> u8 {
+fn remaining_node(one: u8, other: u8) -> u8 {
     (0..3)
         .find(|node| ![one, other].contains(node))
         .expect("there are three")
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_that_was_restored_from_an_old_copy_is_refused() {
-    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+async fn old_volume_copy_is_rejected() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
     let node = cluster.follower().await;
-    copy_and_go_on(&mut cluster, node).await;
+    copy_volume_then_write(&mut cluster, node).await;
     cluster.kill(node);
     start_with_copy(&mut cluster, node);
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 
     cluster.lose_volume(node);
     cluster.start_ready(node).await;
@@ -73,64 +73,64 @@ async fn a_volume_that_was_restored_from_an_old_copy_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_from_an_old_copy_is_refused_also_by_a_leader_who_never_saw_the_node() {
-    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+async fn old_volume_is_rejected_by_new_leader() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
-    copy_and_go_on(&mut cluster, node).await;
+    copy_volume_then_write(&mut cluster, node).await;
     cluster.kill(node);
-    let led = post(&cluster, leader, "/admin/transfer-leader", &json!({})).await;
-    led.assert_status(200);
+    let transferred = post(&cluster, leader, "/admin/transfer-leader", &json!({})).await;
+    transferred.assert_status(200);
     start_with_copy(&mut cluster, node);
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_from_an_old_copy_is_refused_also_where_nobody_leads() {
-    let mut cluster = comparing_every("1").await;
+async fn old_volume_is_rejected_without_leader() {
+    let mut cluster = start_with_compare_interval("1").await;
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
-    let index = copy_and_go_on(&mut cluster, node).await;
-    let third = third(leader, node);
+    let index = copy_volume_then_write(&mut cluster, node).await;
+    let third = remaining_node(leader, node);
     // The replicas are compared, and once more to confirm it; that says how far everybody was.
     cluster.wait_applied(third, index + 2).await;
     cluster.kill(leader);
     cluster.kill(node);
     start_with_copy(&mut cluster, node);
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_starts_before_all_others() {
-    let mut cluster = comparing_every("1").await;
+async fn old_volume_is_rejected_when_started_first() {
+    let mut cluster = start_with_compare_interval("1").await;
     let node = cluster.follower().await;
-    let index = copy_and_go_on(&mut cluster, node).await;
+    let index = copy_volume_then_write(&mut cluster, node).await;
     compare_and_kill_all(&mut cluster, index).await;
     start_with_copy(&mut cluster, node);
     eventually("it answers", async || cluster.health(node, "").send().await).await;
     for other in (0..3).filter(|other| *other != node) {
         cluster.start_node(other);
     }
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_from_an_old_copy_elects_nobody_however_late_the_others_come() {
-    let mut cluster = comparing_every("1").await;
+async fn old_volume_cannot_vote_while_peers_are_down() {
+    let mut cluster = start_with_compare_interval("1").await;
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
-    let index = copy_and_go_on(&mut cluster, node).await;
+    let index = copy_volume_then_write(&mut cluster, node).await;
     compare_and_kill_all(&mut cluster, index).await;
     // The word of an empty node in a member's place counts nothing.
-    std::fs::remove_dir_all(cluster.data_folder(leader)).expect("the folder was there");
+    std::fs::remove_dir_all(cluster.data_dir(leader)).expect("the folder was there");
     cluster.start_node(leader);
     start_with_copy(&mut cluster, node);
     cluster.wait_logged(node, "may not vote yet").await;
-    let third = third(leader, node);
+    let third = remaining_node(leader, node);
     cluster.start_node(third);
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_without_a_vote_gets_it_when_the_others_come() {
-    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+async fn restarted_member_may_vote_once_peer_returns() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
     for every in 0..3 {
         cluster.kill(every);
     }
@@ -143,16 +143,16 @@ async fn a_member_without_a_vote_gets_it_when_the_others_come() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_has_led_all_the_time() {
-    let mut cluster = comparing_every("1").await;
+async fn old_volume_of_former_leader_is_rejected() {
+    let mut cluster = start_with_compare_interval("1").await;
     let node = cluster.follower().await;
-    copy_and_go_on(&mut cluster, node).await;
+    copy_volume_then_write(&mut cluster, node).await;
     let id = cluster.status(node).await.expect("it answers").node_id;
-    let led = post(&cluster, node, "/admin/transfer-leader", &json!({"to": id})).await;
-    led.assert_status(200);
+    let transferred = post(&cluster, node, "/admin/transfer-leader", &json!({"to": id})).await;
+    transferred.assert_status(200);
     let written = put(&cluster, node, "as-leader").await;
     compare_and_kill_all(&mut cluster, written.index()).await;
     cluster.start_node((node + 1) % 3);
     start_with_copy(&mut cluster, node);
-    assert_refused(&mut cluster, node).await;
+    assert_old_volume_rejected(&mut cluster, node).await;
 }

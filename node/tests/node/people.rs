@@ -47,10 +47,10 @@ impl Stamper {
     }
 
     /// A login of `who`, issued at `time`.
-    pub(crate) fn login(&self, who: &str, public_key: [u8; 32], time: Timestamp) -> Signed<LoginStatement> {
+    pub(crate) fn login(&self, username: &str, public_key: [u8; 32], time: Timestamp) -> Signed<LoginStatement> {
         self.sign(LoginStatement {
             cluster_id: self.cluster_id.clone(),
-            user: user(who),
+            user: user(username),
             public_key: public_key.to_vec(),
             time,
         })
@@ -103,7 +103,7 @@ impl Stamper {
     }
 
     /// A request by `who` to put `json` under `key` of the namespace that the object `namespace_ref` declares.
-    pub(crate) fn submit(&self, id: &str, who: &str, namespace_ref: &str, key: &str, json: &str) -> SubmitRequest {
+    pub(crate) fn submit(&self, id: &str, username: &str, namespace_ref: &str, key: &str, json: &str) -> SubmitRequest {
         let spec = RequestSpec {
             namespace_ref: namespace_ref.to_owned(),
             key: ConfigKey::parse(key).expect("a valid key"),
@@ -123,7 +123,7 @@ impl Stamper {
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
             name: id.to_owned(),
             spec_digest: spec_digest(&spec),
-            user: user(who),
+            user: user(username),
             nonce: uuid::Uuid::new_v4().simple().to_string(),
             time: confman_node::time::now(),
         });
@@ -136,7 +136,7 @@ impl Stamper {
     }
 
     /// A review of `request` by `who`.
-    pub(crate) fn review(&self, request: &PublishRequest, who: &str, decision: Decision) -> ReviewRequest {
+    pub(crate) fn review(&self, request: &PublishRequest, username: &str, decision: Decision) -> ReviewRequest {
         let review = self.sign(ReviewStatement {
             cluster_id: self.cluster_id.clone(),
             object_uid: request.id.to_string(),
@@ -145,7 +145,7 @@ impl Stamper {
                 .as_ref()
                 .map_or_else(String::new, |object| object.requested_by_username.clone()),
             digest: request.digest,
-            user: user(who),
+            user: user(username),
             decision,
             comment: None,
             time: confman_node::time::now(),

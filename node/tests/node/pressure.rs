@@ -8,35 +8,35 @@ use confman_core::proposal::{Command as Proposed, CompareReplicas};
 use confman_node::raft::propose::ProposeError;
 use futures::FutureExt as _;
 
-use crate::http::Answer;
-use crate::writing::Dev;
+use crate::http::HttpResponse;
+use crate::writing::DevNode;
 
 /// Asserts that `answer` says to come back, and that it took no time to find out.
-pub(crate) fn assert_sent_away(answer: &Answer, took: Duration) {
-    assert!(took < limits::LEADER_WAIT.duration(), "{took:?}");
-    answer.assert_problem(ProblemType::Overloaded);
-    assert_eq!((answer.status, answer.header("retry-after")), (503, "1"));
+pub(crate) fn assert_overloaded(response: &HttpResponse, elapsed: Duration) {
+    assert!(elapsed < limits::LEADER_WAIT.duration(), "{elapsed:?}");
+    response.assert_problem(ProblemType::Overloaded);
+    assert_eq!((response.status, response.header("retry-after")), (503, "1"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_is_sent_away_at_once_while_as_many_wait_as_may() {
-    let dev = Dev::start().await;
+async fn write_is_rejected_immediately_when_queue_is_full() {
+    let dev = DevNode::start().await;
     let proposer = &dev.node.app().proposer;
     // Whoever offers a write keeps its place until it has looked at the answer, and these look only once.
-    let (mut waiting, mut refused) = (Vec::new(), None);
-    while refused.is_none() && waiting.len() <= limits::WRITES.value {
+    let (mut waiting, mut rejected) = (Vec::new(), None);
+    while rejected.is_none() && waiting.len() <= limits::WRITES.value {
         let command = Proposed::CompareReplicas(CompareReplicas::default());
-        let mut write = Box::pin(proposer.propose_here(command));
+        let mut write = Box::pin(proposer.propose_as_leader(command));
         match (&mut write).now_or_never() {
             None => waiting.push(write),
             Some(Ok(_)) => {}
-            Some(Err(error)) => refused = Some(error),
+            Some(Err(error)) => rejected = Some(error),
         }
     }
-    assert_eq!(refused, Some(ProposeError::Overloaded), "after {}", waiting.len());
-    let began = Instant::now();
-    let refused = dev.api.put("/config/colour", "blue").await;
-    assert_sent_away(&refused, began.elapsed());
+    assert_eq!(rejected, Some(ProposeError::Overloaded), "after {}", waiting.len());
+    let started = Instant::now();
+    let rejected = dev.api.put("/config/colour", "blue").await;
+    assert_overloaded(&rejected, started.elapsed());
     assert_eq!(dev.api.get("/config/colour").await.status, 404, "reads go on");
     waiting.pop();
     dev.api.put("/config/colour", "blue").await.assert_status(200);

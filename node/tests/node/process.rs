@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use crate::wait::eventually;
 
 /// The program under test.
-pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_confman-node");
+pub(crate) const NODE_BINARY: &str = env!("CARGO_BIN_EXE_confman-node");
 
 /// A running program; killed when dropped.
 pub(crate) struct Process {
@@ -59,15 +59,15 @@ impl Process {
     /// Asks to stop with `signal` and waits until it has.
     pub(crate) async fn stop(&mut self, signal: &str) -> ExitStatus {
         self.signal(signal);
-        self.end().await
+        self.wait_exit().await
     }
 
     /// Waits until it has ended.
-    pub(crate) async fn end(&mut self) -> ExitStatus {
-        eventually("the process ends", async || self.ended().ok_or("still running")).await
+    pub(crate) async fn wait_exit(&mut self) -> ExitStatus {
+        eventually("the process ends", async || self.try_wait().ok_or("still running")).await
     }
 
-    pub(crate) fn ended(&mut self) -> Option<ExitStatus> {
+    pub(crate) fn try_wait(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().expect("a child has a status")
     }
 }

@@ -3,23 +3,23 @@
 use reqwest::Method;
 use serde_json::json;
 
-use crate::http::Answer;
-use crate::writing::Dev;
+use crate::http::HttpResponse;
+use crate::writing::DevNode;
 
 /// `/shop` and `/shop/web`, which inherits.
-async fn shop() -> Dev {
-    let dev = Dev::start().await;
-    dev.namespace("/shop", json!({"inherit": true})).await;
-    dev.namespace("/shop/web", json!({"inherit": true})).await;
+async fn setup() -> DevNode {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/shop", json!({"inherit": true})).await;
+    dev.create_namespace("/shop/web", json!({"inherit": true})).await;
     dev
 }
 
-impl Dev {
+impl DevNode {
     async fn put(&self, path: &str, value: &str) {
         self.api.put(&format!("/config{path}"), value).await.assert_status(200);
     }
 
-    async fn get_unless(&self, path: &str, tag: &str) -> Answer {
+    async fn get_if_none_match(&self, path: &str, tag: &str) -> HttpResponse {
         self.api.get(path).header("if-none-match", tag).await
     }
 }
@@ -27,14 +27,14 @@ impl Dev {
 const VIEW: &str = "/effective/shop/web";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_waits_for_a_view_is_told_when_an_inherited_value_changes() {
-    let dev = shop().await;
+async fn view_long_poll_returns_when_inherited_value_changes() {
+    let dev = setup().await;
     dev.put("/shop/colour", "blue").await;
     let before = dev.api.get(VIEW).await;
     let index = before.header("confman-index").to_owned();
     let unchanged = dev.api.get(&format!("{VIEW}?wait=100ms&index={index}")).await;
     unchanged.assert_status(304);
-    let (path, of_key) = (
+    let (path, key_path) = (
         format!("{VIEW}?wait=60s&index={index}"),
         format!("{VIEW}/colour?wait=60s&index={index}"),
     );
@@ -42,23 +42,23 @@ async fn whoever_waits_for_a_view_is_told_when_an_inherited_value_changes() {
         dev.put("/elsewhere", "x").await;
         dev.put("/shop/colour", "red").await;
     };
-    let (view, value, ()) = tokio::join!(dev.api.get(&path), dev.api.get(&of_key), change);
-    for answer in [&view, &value] {
-        answer.assert_status(200);
+    let (view, value, ()) = tokio::join!(dev.api.get(&path), dev.api.get(&key_path), change);
+    for response in [&view, &value] {
+        response.assert_status(200);
     }
     let at_once = dev.api.get(&path).await;
     assert_eq!(at_once.json()["items"][0]["value"], "red", "{}", at_once.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
-    let dev = shop().await;
+async fn view_etag_changes_with_view_content() {
+    let dev = setup().await;
     dev.put("/shop/colour", "blue").await;
     dev.put("/shop/web/colour", "red").await;
     let mut tag = dev.api.get(VIEW).await.header("etag").to_owned();
-    dev.get_unless(VIEW, &tag).await.assert_status(304);
+    dev.get_if_none_match(VIEW, &tag).await.assert_status(304);
     assert_eq!(
-        dev.get_unless(&format!("{VIEW}?limit=1"), &tag).await.status,
+        dev.get_if_none_match(&format!("{VIEW}?limit=1"), &tag).await.status,
         200,
         "another page"
     );
@@ -74,9 +74,9 @@ async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
         ),
     ];
     for (method, path, body) in changes {
-        let answer = dev.api.call(method, path).json(body).await;
-        assert!((200..300).contains(&answer.status), "{path}: {}", answer.text);
-        let view = dev.get_unless(VIEW, &tag).await;
+        let response = dev.api.request(method, path).json(body).await;
+        assert!((200..300).contains(&response.status), "{path}: {}", response.text);
+        let view = dev.get_if_none_match(VIEW, &tag).await;
         assert_eq!(view.status, 200, "{path}");
         view.header("etag").clone_into(&mut tag);
     }
@@ -88,8 +88,8 @@ async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deprecated_key_says_what_to_use_instead_and_a_secret_is_kept_by_no_cache() {
-    let dev = shop().await;
+async fn deprecated_key_shows_advice_and_secrets_are_uncacheable() {
+    let dev = setup().await;
     dev.put("/shop/time-out", "5").await;
     let open = dev.api.get("/config/shop/time-out").await;
     assert_eq!(open.header("cache-control"), "private, no-cache");
@@ -123,23 +123,28 @@ async fn a_deprecated_key_says_what_to_use_instead_and_a_secret_is_kept_by_no_ca
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_that_cannot_be_submitted_says_why() {
-    let dev = Dev::start().await;
+async fn invalid_draft_lists_its_violations() {
+    let dev = DevNode::start().await;
     let schema = json!({"properties": {"retries": {"type": "integer"}}}).to_string();
-    dev.namespace("/shop", json!({"inherit": true, "schema": {"inline": schema}}))
+    dev.create_namespace("/shop", json!({"inherit": true, "schema": {"inline": schema}}))
         .await;
     let written = dev.api.put("/drafts/shop/retries", "many").await;
     written.assert_status(200);
-    for answer in [written, dev.api.get("/drafts/shop/retries").await] {
-        assert_eq!(answer.json()["violations"][0]["pointer"], "/retries", "{}", answer.text);
+    for response in [written, dev.api.get("/drafts/shop/retries").await] {
+        assert_eq!(
+            response.json()["violations"][0]["pointer"],
+            "/retries",
+            "{}",
+            response.text
+        );
     }
-    let mended = dev.api.put("/drafts/shop/retries", 3).await;
-    assert_eq!(mended.json()["violations"], json!([]), "{}", mended.text);
+    let fixed = dev.api.put("/drafts/shop/retries", 3).await;
+    assert_eq!(fixed.json()["violations"], json!([]), "{}", fixed.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_may_encode_the_slashes_and_colons_of_a_path() {
-    let dev = shop().await;
+async fn path_may_percent_encode_slashes_and_colons() {
+    let dev = setup().await;
     let written = dev.api.put("/config/shop%2Fweb%2Fcolour", "blue").await;
     written.assert_status(200);
     for (path, member, value) in [

@@ -13,57 +13,57 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Answer;
+use crate::http::HttpResponse;
 use crate::membership::join;
 use crate::metrics::scrape;
-use crate::process::PROGRAM;
+use crate::process::NODE_BINARY;
 use crate::s3::S3Server;
-use crate::status::running;
-use crate::streams::Request;
+use crate::status::start_admin_cluster;
+use crate::streams::WatchRequest;
 use crate::wait::eventually;
-use crate::workflow::{APPS, declare_apps, publish, read_value, reader, request_of};
+use crate::workflow::{APPS, declare_apps, expect_request, publish, read_value, reader_client};
 
-pub(crate) async fn call(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> Answer {
-    let call = cluster.api(0).call(method, path);
+pub(crate) async fn send_request(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> HttpResponse {
+    let request = cluster.api(0).request(method, path);
     match body {
-        Some(body) => call.json(body).await,
-        None => call.await,
+        Some(body) => request.json(body).await,
+        None => request.await,
     }
 }
 
 /// Writes a key of `/`; its log index.
 pub(crate) async fn put(cluster: &Cluster, key: &str, value: impl Serialize) -> u64 {
-    let answer = cluster.api(0).put(&format!("/config/{key}"), value).await;
-    answer.assert_status(200);
-    answer.index()
+    let response = cluster.api(0).put(&format!("/config/{key}"), value).await;
+    response.assert_status(200);
+    response.index()
 }
 
 pub(crate) async fn value(cluster: &Cluster, key: &str) -> Option<Value> {
     let path = format!("/config/{key}?consistency=linearizable");
-    let answer = call(cluster, Method::GET, &path, None).await;
-    (answer.status == 200).then(|| answer.json()["value"].clone())
+    let response = send_request(cluster, Method::GET, &path, None).await;
+    (response.status == 200).then(|| response.json()["value"].clone())
 }
 
 pub(crate) async fn back_up(cluster: &Cluster) -> BackupView {
-    let answer = call(cluster, Method::POST, "/admin/backup", None).await;
-    answer.assert_status(200);
-    serde_json::from_value(answer.json()).expect("a backup")
+    let response = send_request(cluster, Method::POST, "/admin/backup", None).await;
+    response.assert_status(200);
+    serde_json::from_value(response.json()).expect("a backup")
 }
 
-pub(crate) fn folder_url(folder: &Path) -> String {
-    format!("file://{}", folder.display())
+pub(crate) fn file_url(dir: &Path) -> String {
+    format!("file://{}", dir.display())
 }
 
 /// Runs the program with `arguments`, as the owner of the first volume of `new`.
-pub(crate) fn confman_node(new: &Cluster, arguments: &[&str], environment: &[(&'static str, String)]) -> Output {
-    let mut command = Command::new(PROGRAM);
+pub(crate) fn run_node_command(new: &Cluster, arguments: &[&str], environment: &[(&'static str, String)]) -> Output {
+    let mut command = Command::new(NODE_BINARY);
     command.args(arguments).envs(environment.iter().cloned());
-    command.arg("--data-dir").arg(new.data_folder(0));
+    command.arg("--data-dir").arg(new.data_dir(0));
     command.args(["--cluster-id", new.id.as_str(), "--advertise", &new.peer_address(0)]);
     command.output().expect("the program runs")
 }
 
-pub(crate) fn text(output: &Output) -> String {
+pub(crate) fn output_text(output: &Output) -> String {
     format!(
         "{}{}",
         String::from_utf8_lossy(&output.stdout),
@@ -72,22 +72,22 @@ pub(crate) fn text(output: &Output) -> String {
 }
 
 #[track_caller]
-fn assert_says(output: &Output, part: &str) {
-    assert!(text(output).contains(part), "{}", text(output));
+fn assert_output_contains(output: &Output, part: &str) {
+    assert!(output_text(output).contains(part), "{}", output_text(output));
 }
 
 #[track_caller]
 pub(crate) fn assert_succeeded(output: &Output) {
-    assert!(output.status.success(), "{}", text(output));
+    assert!(output.status.success(), "{}", output_text(output));
 }
 
 /// Restores every backup at `place` to see whether that is possible.
-fn verify(place: &str) -> Output {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(PROGRAM);
-    command.args(["backups", "--backup-url", place, "--verify-in"]);
-    let output = command.arg(folder.path()).output().expect("the program runs");
-    let left = std::fs::read_dir(folder.path()).expect("the folder is there").count();
+fn verify_backups(backup_url: &str) -> Output {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let mut command = Command::new(NODE_BINARY);
+    command.args(["backups", "--backup-url", backup_url, "--verify-in"]);
+    let output = command.arg(dir.path()).output().expect("the program runs");
+    let left = std::fs::read_dir(dir.path()).expect("the folder is there").count();
     assert_eq!(left, 0, "it leaves nothing");
     output
 }
@@ -102,23 +102,23 @@ pub(crate) async fn start(cluster: &mut Cluster) {
     cluster.leader().await;
 }
 
-pub(crate) async fn assert_chain(cluster: &Cluster) {
-    let verified = call(cluster, Method::GET, "/audit:verify", None).await;
+pub(crate) async fn assert_audit_chain_valid(cluster: &Cluster) {
+    let verified = send_request(cluster, Method::GET, "/audit:verify", None).await;
     verified.assert_status(200);
     assert_eq!(verified.json()["ok"], true, "{}", verified.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_they_have_lost() {
+async fn restore_creates_new_cluster_and_resets_stale_readers() {
     let backups = tempfile::tempdir().expect("a temporary folder");
-    let place = folder_url(backups.path());
+    let backup_url = file_url(backups.path());
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
-    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
+    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
     declare_apps(&old).await;
-    let courier = old.courier_for_all();
-    publish(&old, &courier, "published", "colour", "\"blue\"").await;
+    let node_client = old.operator_client_for_all();
+    publish(&old, &node_client, "published", "colour", "\"blue\"").await;
     let open = old.stamper.submit("open", "ada", APPS, "size", "\"large\"");
-    request_of(courier.submit(&open).await.expect("ada may submit").outcome);
+    expect_request(node_client.submit(&open).await.expect("ada may submit").outcome);
     let large = "x".repeat(32 << 10);
     for number in 0..20 {
         put(
@@ -135,18 +135,18 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
         "{backup:?}"
     );
     let lost = put(&old, "last", "lost").await;
-    let listed = call(&old, Method::GET, "/admin/backups", None).await;
+    let listed = send_request(&old, Method::GET, "/admin/backups", None).await;
     let listed: BackupsView = serde_json::from_value(listed.json()).expect("a list");
     assert_eq!(listed.items.as_slice(), std::slice::from_ref(&backup));
 
-    let verified = verify(&place);
+    let verified = verify_backups(&backup_url);
     assert_succeeded(&verified);
-    assert_says(&verified, "audit events verify");
+    assert_output_contains(&verified, "audit events verify");
 
     let mut new = new_cluster();
-    assert_succeeded(&confman_node(&new, &["restore", "--backup-url", &place], &[]));
-    let again = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-    assert_says(&again, "is not empty");
+    assert_succeeded(&run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]));
+    let again = run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]);
+    assert_output_contains(&again, "is not empty");
     start(&mut new).await;
     assert_eq!(value(&new, "last").await, Some(json!("kept")));
     for number in 0..20 {
@@ -157,8 +157,8 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
         read_value(&new, 0, "colour", "linearizable").await.as_deref(),
         Some("\"blue\"")
     );
-    assert_chain(&new).await;
-    let request = call(&new, Method::GET, "/publish-requests/open", None).await;
+    assert_audit_chain_valid(&new).await;
+    let request = send_request(&new, Method::GET, "/publish-requests/open", None).await;
     assert_eq!(
         request.json()["state"],
         json!(RequestState::Withdrawn),
@@ -171,35 +171,35 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
     assert!(after > lost + 1_000_000);
     let positions = [(lost, Some("recovered")), (kept, None), (after, None)];
     for (position, reason) in positions {
-        let reset = first_event(&new, position).await;
+        let reset = watch_reset_reason(&new, position).await;
         assert_eq!(reset.as_deref(), reason, "from {position}");
     }
     let path = format!("/config/last?consistency=index={lost}");
-    let stale = call(&new, Method::GET, &path, None).await.problem();
+    let stale = send_request(&new, Method::GET, &path, None).await.problem();
     assert_eq!(stale.kind(), Some(ProblemType::TooStale), "{stale:?}");
     assert!(stale.detail.contains("was lost"), "{stale:?}");
     join(&mut new, 0, 1).await;
-    let second = reader(&new, 1);
+    let second = reader_client(&new, 1);
     let (root, key) = (NamespacePath::root(), ConfigKey::parse("last").expect("a key"));
     let found = second.value(&root, &key).await.expect("it is served");
     assert_eq!(found.expect("it is there").value.get(), "\"new\"");
 }
 
 /// Why a watch from `position` begins anew; none if it goes on.
-async fn first_event(cluster: &Cluster, position: u64) -> Option<String> {
-    let mut request = Request::new(cluster, "?recursive=true");
+async fn watch_reset_reason(cluster: &Cluster, position: u64) -> Option<String> {
+    let mut request = WatchRequest::new(cluster, "?recursive=true");
     request.last_id = Some(position.to_string());
     let (_, first) = request.open(cluster).await;
     (first.name == "reset").then(|| first.data["reason"].as_str().expect("a reason").to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for() {
+async fn bucket_backup_restores_to_requested_log_index() {
     let server = S3Server::start().await;
     let environment = server.environment("s3://backups/confman");
     let mut settings = Settings::nodes(1).direct_writes();
     settings.environment = environment.clone();
-    let old = running(settings).await;
+    let old = start_admin_cluster(settings).await;
     let mut indexes = Vec::new();
     for number in 0..5 {
         indexes.push(put(&old, "number", number).await);
@@ -220,59 +220,63 @@ async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for(
     let backup = back_up(&old).await;
 
     let mut new = new_cluster();
-    let wanted = indexes[2].to_string();
-    assert_succeeded(&confman_node(&new, &["restore", "--at-index", &wanted], &environment));
+    let target_index = indexes[2].to_string();
+    assert_succeeded(&run_node_command(
+        &new,
+        &["restore", "--at-index", &target_index],
+        &environment,
+    ));
     start(&mut new).await;
     assert_eq!(value(&new, "number").await, Some(json!(2)));
     assert_eq!(value(&new, "noise-0").await, None);
-    assert_chain(&new).await;
+    assert_audit_chain_valid(&new).await;
 
     let whole = new_cluster();
-    let restored = confman_node(&whole, &["restore", "--backup", &backup.name], &environment);
+    let restored = run_node_command(&whole, &["restore", "--backup", &backup.name], &environment);
     assert_succeeded(&restored);
 
     let beyond = new_cluster();
-    let wanted = (backup.last_index + 1).to_string();
-    let refused = confman_node(&beyond, &["restore", "--at-index", &wanted], &environment);
-    assert!(!refused.status.success());
+    let target_index = (backup.last_index + 1).to_string();
+    let rejected = run_node_command(&beyond, &["restore", "--at-index", &target_index], &environment);
+    assert!(!rejected.status.success());
     let last = format!("to {})", backup.last_index);
-    assert_says(&refused, &last);
+    assert_output_contains(&rejected, &last);
     // What is left of the refusal does not stand in the way.
-    assert_succeeded(&confman_node(&beyond, &["restore"], &environment));
+    assert_succeeded(&run_node_command(&beyond, &["restore"], &environment));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_init_container_restores_on_the_first_node_only_and_only_once() {
+async fn init_container_restores_once_on_first_node_only() {
     let backups = tempfile::tempdir().expect("a temporary folder");
-    let place = folder_url(backups.path());
+    let backup_url = file_url(backups.path());
     let settings = Settings::nodes(1).direct_writes();
-    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
+    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
     put(&old, "key", 1).await;
     back_up(&old).await;
 
     let new = new_cluster();
     let token = new.path("token").display().to_string();
     let restore = |at: &str, token: &str| {
-        let arguments = ["restore", "--backup-url", &place, "--once-at", at];
+        let arguments = ["restore", "--backup-url", &backup_url, "--once-at", at];
         let environment = [("CONFMAN_BOOTSTRAP_TOKEN_FILE", token.to_owned())];
-        let ended = confman_node(&new, &arguments, &environment);
-        assert_succeeded(&ended);
-        text(&ended)
+        let output = run_node_command(&new, &arguments, &environment);
+        assert_succeeded(&output);
+        output_text(&output)
     };
     let (first, second) = (new.peer_address(0), new.peer_address(1));
-    for (at, token, said) in [
+    for (at, token, expected) in [
         (&second, token.as_str(), "that is for the first node"),
         (&first, "/nowhere", "the cluster exists"),
         (&first, token.as_str(), "is the volume of the first node"),
         (&first, token.as_str(), "the volume is in use"),
     ] {
-        let answer = restore(at, token);
-        assert!(answer.contains(said), "{said}: {answer}");
+        let response = restore(at, token);
+        assert!(response.contains(expected), "{expected}: {response}");
     }
 }
 
 /// The first table of a snapshot in `files`.
-fn table_in(files: &Path) -> PathBuf {
+fn first_sst_file(files: &Path) -> PathBuf {
     let files = std::fs::read_dir(files).expect("the files are there");
     let mut files = files.map(|entry| entry.expect("an entry").path());
     let table = files.find(|path| path.extension().is_some_and(|extension| extension == "sst"));
@@ -280,9 +284,9 @@ fn table_in(files: &Path) -> PathBuf {
 }
 
 /// Damages the file at `path`; what it was.
-fn damage(path: &Path) -> Vec<u8> {
-    let sound = std::fs::read(path).expect("the file is there");
-    let mut damaged = sound.clone();
+fn corrupt_file(path: &Path) -> Vec<u8> {
+    let intact = std::fs::read(path).expect("the file is there");
+    let mut damaged = intact.clone();
     if damaged.is_empty() {
         damaged.push(1);
     } else {
@@ -290,78 +294,83 @@ fn damage(path: &Path) -> Vec<u8> {
         damaged[middle] ^= 1;
     }
     std::fs::write(path, damaged).expect("it can be written");
-    sound
+    intact
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_damaged_is_ever_stored_as_a_backup() {
+async fn backup_of_corrupt_snapshot_fails() {
     let backups = tempfile::tempdir().expect("a temporary folder");
     let settings = Settings::nodes(1).direct_writes();
-    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", folder_url(backups.path()))).await;
+    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", file_url(backups.path()))).await;
     put(&old, "key", 1).await;
-    let snapshot = call(&old, Method::POST, "/admin/snapshot", None).await;
+    let snapshot = send_request(&old, Method::POST, "/admin/snapshot", None).await;
     snapshot.assert_status(200);
-    let sound = back_up(&old).await;
-    let mut snapshots = std::fs::read_dir(old.data_folder(0).join("snapshots")).expect("the folder is there");
+    let intact = back_up(&old).await;
+    let mut snapshots = std::fs::read_dir(old.data_dir(0).join("snapshots")).expect("the folder is there");
     let newest = snapshots.next().expect("a snapshot").expect("an entry").path();
-    damage(&table_in(&newest.join("files")));
-    call(&old, Method::POST, "/admin/backup", None).await.assert_status(500);
-    let listed = call(&old, Method::GET, "/admin/backups", None).await;
+    corrupt_file(&first_sst_file(&newest.join("files")));
+    send_request(&old, Method::POST, "/admin/backup", None)
+        .await
+        .assert_status(500);
+    let listed = send_request(&old, Method::GET, "/admin/backups", None).await;
     let listed: BackupsView = serde_json::from_str(&listed.text).expect("a list");
-    assert_eq!(listed.items, [sound]);
+    assert_eq!(listed.items, [intact]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_backup_is_refused_and_so_is_one_that_nobody_made() {
+async fn restore_rejects_corrupt_or_missing_backup() {
     let backups = tempfile::tempdir().expect("a temporary folder");
-    let place = folder_url(backups.path());
+    let backup_url = file_url(backups.path());
     let settings = Settings::nodes(1).direct_writes();
-    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
+    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
     put(&old, "key", 1).await;
     let new = new_cluster();
-    let none = confman_node(&new, &["restore", "--backup-url", &place], &[]);
+    let none = run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]);
     assert!(
-        text(&none).contains("there is no such backup; there are: none"),
+        output_text(&none).contains("there is no such backup; there are: none"),
         "{}",
-        text(&none)
+        output_text(&none)
     );
-    let snapshot = call(&old, Method::POST, "/admin/snapshot", None).await;
+    let snapshot = send_request(&old, Method::POST, "/admin/snapshot", None).await;
     snapshot.assert_status(200);
     put(&old, "key", 2).await;
     let backup = back_up(&old).await;
     let log = backups.path().join(old.id.as_str()).join(&backup.name).join("log");
     let state = log.with_file_name("snapshot").join("files");
-    for path in [log, table_in(&state)] {
-        let sound = damage(&path);
-        let refused = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-        assert!(!refused.status.success());
-        assert_says(&refused, "is damaged");
-        let verified = verify(&place);
+    for path in [log, first_sst_file(&state)] {
+        let intact = corrupt_file(&path);
+        let rejected = run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]);
+        assert!(!rejected.status.success());
+        assert_output_contains(&rejected, "is damaged");
+        let verified = verify_backups(&backup_url);
         assert!(!verified.status.success());
-        assert_says(&verified, "CANNOT BE RESTORED");
-        std::fs::write(&path, sound).expect("it can be written");
+        assert_output_contains(&verified, "CANNOT BE RESTORED");
+        std::fs::write(&path, intact).expect("it can be written");
     }
-    let mut misplaced = Command::new(PROGRAM);
-    misplaced.args(["backups", "--backup-url", &place, "--verify-in"]);
+    let mut misplaced = Command::new(NODE_BINARY);
+    misplaced.args(["backups", "--backup-url", &backup_url, "--verify-in"]);
     let misplaced = misplaced.arg(backups.path().join("missing")).output();
     let misplaced = misplaced.expect("the program runs");
     assert!(!misplaced.status.success());
-    assert_says(&misplaced, "--verify-in");
-    assert!(!text(&misplaced).contains("CANNOT BE RESTORED"), "the backup is sound");
-    assert_succeeded(&confman_node(&new, &["restore", "--backup-url", &place], &[]));
+    assert_output_contains(&misplaced, "--verify-in");
+    assert!(
+        !output_text(&misplaced).contains("CANNOT BE RESTORED"),
+        "the backup is sound"
+    );
+    assert_succeeded(&run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_keeps_the_schedule_and_as_many_backups_as_it_is_told() {
+async fn leader_takes_scheduled_backups_and_prunes_old_ones() {
     let backups = tempfile::tempdir().expect("a temporary folder");
     let settings = Settings::nodes(3).direct_writes();
     let settings = settings
-        .with_variable("CONFMAN_BACKUP_URL", folder_url(backups.path()))
-        .with_variable("CONFMAN_BACKUP_INTERVAL_SECONDS", "1")
-        .with_variable("CONFMAN_BACKUP_KEEP", "2");
-    let cluster = running(settings).await;
+        .with_env("CONFMAN_BACKUP_URL", file_url(backups.path()))
+        .with_env("CONFMAN_BACKUP_INTERVAL_SECONDS", "1")
+        .with_env("CONFMAN_BACKUP_KEEP", "2");
+    let cluster = start_admin_cluster(settings).await;
     let names = async || {
-        let listed = call(&cluster, Method::GET, "/admin/backups", None).await;
+        let listed = send_request(&cluster, Method::GET, "/admin/backups", None).await;
         let listed: BackupsView = serde_json::from_value(listed.json()).map_err(|error| error.to_string())?;
         Ok::<_, String>(listed.items.into_iter().map(|backup| backup.name).collect::<Vec<_>>())
     };
@@ -388,18 +397,20 @@ async fn the_leader_keeps_the_schedule_and_as_many_backups_as_it_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_destination_a_backup_is_refused_with_what_to_do() {
-    let cluster = running(Settings::nodes(1)).await;
-    let refused = call(&cluster, Method::POST, "/admin/backup", None).await.problem();
-    assert_eq!(refused.kind(), Some(ProblemType::Conflict));
-    assert!(refused.detail.contains("--backup-url"), "{}", refused.detail);
-    let listed = call(&cluster, Method::GET, "/admin/backups", None).await;
+async fn backup_without_destination_names_missing_flag() {
+    let cluster = start_admin_cluster(Settings::nodes(1)).await;
+    let rejected = send_request(&cluster, Method::POST, "/admin/backup", None)
+        .await
+        .problem();
+    assert_eq!(rejected.kind(), Some(ProblemType::Conflict));
+    assert!(rejected.detail.contains("--backup-url"), "{}", rejected.detail);
+    let listed = send_request(&cluster, Method::GET, "/admin/backups", None).await;
     assert_eq!((listed.status, listed.json()), (200, json!({"items": []})));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
-    let mut old = running(Settings::nodes(3).direct_writes()).await;
+async fn last_surviving_volume_recovers_into_new_cluster_once() {
+    let mut old = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
     for number in 0..30 {
         put(&old, &format!("key-{number}"), number).await;
     }
@@ -418,17 +429,17 @@ async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
     old.kill(leader);
 
     let mut new = new_cluster();
-    std::fs::rename(old.data_folder(leader), new.data_folder(0)).expect("the volume moves");
+    std::fs::rename(old.data_dir(leader), new.data_dir(0)).expect("the volume moves");
     let stranger = Cluster::prepare(Settings::nodes(1));
-    let refused = confman_node(&new, &["recover", "--lost-cluster-id", stranger.id.as_str()], &[]);
-    assert_says(&refused, &format!("belongs to cluster {}", old.id));
+    let rejected = run_node_command(&new, &["recover", "--lost-cluster-id", stranger.id.as_str()], &[]);
+    assert_output_contains(&rejected, &format!("belongs to cluster {}", old.id));
     let lost = old.id.clone();
     let recover = ["recover", "--lost-cluster-id", lost.as_str()];
-    let recovered = confman_node(&new, &recover, &[]);
+    let recovered = run_node_command(&new, &recover, &[]);
     assert_succeeded(&recovered);
-    let again = confman_node(&new, &recover, &[]);
+    let again = run_node_command(&new, &recover, &[]);
     assert!(!again.status.success());
-    assert_says(&again, &format!("belongs to cluster {}", new.id));
+    assert_output_contains(&again, &format!("belongs to cluster {}", new.id));
 
     start(&mut new).await;
     assert_eq!(
@@ -439,7 +450,7 @@ async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
     for number in 0..30 {
         assert_eq!(value(&new, &format!("key-{number}")).await, Some(json!(number)));
     }
-    assert_chain(&new).await;
+    assert_audit_chain_valid(&new).await;
     join(&mut new, 0, 1).await;
     // It keeps its own volume from then on.
     new.kill(0);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use confman_node::cli::dev::People;
+use confman_node::cli::dev::DevUsers;
 use confman_node::tasks::webhooks::Options;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use reqwest::Method;
@@ -15,11 +15,13 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
+use crate::http::{HttpRequest, HttpResponse};
 use crate::membership::status;
 use crate::metrics::scrape;
-use crate::process::PROGRAM;
-use crate::recovery::{assert_chain, call, confman_node, folder_url, new_cluster, start, text};
+use crate::process::NODE_BINARY;
+use crate::recovery::{
+    assert_audit_chain_valid, file_url, new_cluster, output_text, run_node_command, send_request, start,
+};
 use crate::wait::eventually;
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
@@ -54,34 +56,34 @@ impl Release {
 pub(crate) fn released_node() -> (PathBuf, Release) {
     let directory = std::env::var_os("CONFMAN_RELEASED").expect("CONFMAN_RELEASED is set");
     let node = Path::new(&directory).join("confman-node");
-    let printed = text(&Command::new(&node).arg("--version").output().expect("the node runs"));
+    let printed = output_text(&Command::new(&node).arg("--version").output().expect("the node runs"));
     let release = Release::all().find(|release| printed.split_whitespace().last() == Some(release.version));
     (node, release.expect("releases.txt lists it"))
 }
 
 fn run(command: &mut Command) {
     let output = command.output().expect("the command starts");
-    assert!(output.status.success(), "{command:?}: {}", text(&output));
+    assert!(output.status.success(), "{command:?}: {}", output_text(&output));
 }
 
 /// The write whose idempotency key is in the recording.
-async fn idempotent_write(cluster: &Cluster) -> Answer {
+async fn idempotent_write(cluster: &Cluster) -> HttpResponse {
     let url = format!("http://{}/api/v1/config/open/once", cluster.http_address(0));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");
+    let call = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");
     call.body("application/json", "1").send().await.expect("an answer")
 }
 
 async fn post_as(cluster: &Cluster, token: &str, path: &str, body: &Value) -> Value {
-    let call = Call::new(
+    let call = HttpRequest::new(
         Method::POST,
         format!("http://{}/api/v1{path}", cluster.http_address(0)),
         None,
     );
     let call = call.header("authorization", format!("Bearer {token}"));
-    let answer = call.body("application/json", body.to_string()).send().await;
-    let answer = answer.expect("an answer");
-    assert!(answer.status < 300, "{path}: {}", answer.text);
-    answer.json()
+    let response = call.body("application/json", body.to_string()).send().await;
+    let response = response.expect("an answer");
+    assert!(response.status < 300, "{path}: {}", response.text);
+    response.json()
 }
 
 struct Recording {
@@ -108,8 +110,8 @@ impl Recording {
         self.directory.path().join(name)
     }
 
-    fn people(&self) -> People {
-        People::of(self.directory.path()).expect("the key was recorded")
+    fn people(&self) -> DevUsers {
+        DevUsers::load(self.directory.path()).expect("the key was recorded")
     }
 
     fn read(&self, name: &str) -> String {
@@ -123,21 +125,21 @@ impl Recording {
 
     async fn open(&self, volume: &str, settings: Settings) -> Cluster {
         let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
-        std::fs::rename(self.path(volume), cluster.data_folder(0)).expect("the volume was recorded");
+        std::fs::rename(self.path(volume), cluster.data_dir(0)).expect("the volume was recorded");
         start(&mut cluster).await;
         cluster
     }
 
     async fn assert_responses(&self, cluster: &Cluster, applies: impl Fn(&str) -> bool) {
         // Waits until the log has been replayed.
-        call(cluster, Method::GET, "/config?consistency=linearizable", None).await;
+        send_request(cluster, Method::GET, "/config?consistency=linearizable", None).await;
         let responses = self.responses();
         assert!(responses.len() > 50, "{} responses", responses.len());
         for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
-            let answer = call(cluster, Method::GET, path, None).await;
-            assert_contains(&answer.json(), recorded, path);
+            let response = send_request(cluster, Method::GET, path, None).await;
+            assert_contains(&response.json(), recorded, path);
         }
-        assert_chain(cluster).await;
+        assert_audit_chain_valid(cluster).await;
         let url = format!("http://{}/api/v1/config/open/text", cluster.http_address(0));
         let read = crate::http::get(&url, Some(&self.read("issued-key"))).await;
         assert_eq!(read.expect("an answer").status, 200, "an issued API key still works");
@@ -165,7 +167,7 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
 /// Checks every recorded response, then finishes what the release left open.
 async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     recording.assert_responses(cluster, |_| true).await;
-    let webhooks = call(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
+    let webhooks = send_request(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
     let target = &webhooks.json()["status"][0];
     let deliveries = ["pending", "dead"].map(|state| target[state].as_u64().expect("a count"));
     assert_eq!(deliveries.iter().sum::<u64>(), 1, "{target}");
@@ -175,12 +177,14 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     let bob = recording.people().token("bob");
     let approved = post_as(cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
     assert_eq!(approved["state"], "Published");
-    let secret = call(cluster, Method::GET, "/config/vault/password", None).await.json();
+    let secret = send_request(cluster, Method::GET, "/config/vault/password", None)
+        .await
+        .json();
     assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
     if recording.release.cluster_version >= 2 {
         version_two::finish(recording, cluster).await;
     }
-    assert_chain(cluster).await;
+    assert_audit_chain_valid(cluster).await;
 
     let metrics = scrape(cluster, 0).await.expect("metrics").text;
     for declaration in recording.read("metrics.txt").lines() {
@@ -200,19 +204,19 @@ async fn assert_volume_opens(volume: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_state_of_a_released_volume_is_read_unchanged() {
+async fn released_volume_state_reads_unchanged() {
     assert_volume_opens("stopped").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_of_a_released_volume_replays_to_the_same_state() {
+async fn released_log_replays_to_same_state() {
     assert_volume_opens("killed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn released_data_reads_the_same_at_the_newest_cluster_version() {
+async fn released_data_is_unchanged_at_newest_cluster_version() {
     for recording in Recording::all() {
-        let settings = Settings::nodes(1).with_variable("CONFMAN_ROLLBACK_WINDOW_SECONDS", "0");
+        let settings = Settings::nodes(1).with_env("CONFMAN_ROLLBACK_WINDOW_SECONDS", "0");
         let mut cluster = recording.open("killed", settings).await;
         eventually("the cluster version is raised", async || {
             let version = status(&cluster, 0).await.cluster_version;
@@ -231,7 +235,7 @@ async fn released_data_reads_the_same_at_the_newest_cluster_version() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dev_mode_opens_a_released_volume() {
+async fn dev_mode_opens_released_volume() {
     for recording in Recording::all() {
         std::fs::rename(recording.path("stopped"), recording.path("node")).expect("the volume was recorded");
         std::fs::write(recording.path("cluster-id"), CLUSTER_ID).expect("a writable directory");
@@ -248,23 +252,23 @@ async fn dev_mode_opens_a_released_volume() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_stored() {
+async fn cluster_version_one_rejects_newer_schema_features() {
     let recording = Recording::all().next().expect("release 0.1.0");
     let cluster = recording.open("stopped", Settings::nodes(1)).await;
-    call(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
+    send_request(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
     let bob = recording.people().token("bob");
     let bob = cluster.api(0).with_token(&bob);
     let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
     let inline = json!({"schema": {"inline": draft_7.to_string()}});
     let reference = json!({"$ref": "confman:/missing?revision=1"});
-    for refused in [
+    for rejected in [
         bob.put("/schemas/open", &reference).await,
         bob.put("/schemas/open", &draft_7).await,
         bob.put("/namespaces/open:schema", &inline).await,
         bob.put("/namespaces/open:schema?dryRun=true", &inline).await,
     ] {
-        refused.assert_status(409);
-        assert!(refused.text.contains("needs cluster version 2"), "{}", refused.text);
+        rejected.assert_status(409);
+        assert!(rejected.text.contains("needs cluster version 2"), "{}", rejected.text);
     }
     bob.put("/schemas/open", json!({"type": "object", "examples": [reference]}))
         .await
@@ -272,12 +276,12 @@ async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_store
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_released_backup_is_restored() {
+async fn released_backup_restores() {
     for recording in Recording::all() {
         let mut cluster = new_cluster();
-        let place = folder_url(&recording.path("backups"));
-        let restored = confman_node(&cluster, &["restore", "--backup-url", &place], &[]);
-        assert!(restored.status.success(), "{}", text(&restored));
+        let backup_url = file_url(&recording.path("backups"));
+        let restored = run_node_command(&cluster, &["restore", "--backup-url", &backup_url], &[]);
+        assert!(restored.status.success(), "{}", output_text(&restored));
         start(&mut cluster).await;
         // A restore withdraws open requests, and audits that.
         let is_kept = |path: &str| !path.starts_with("/publish-requests") && !path.starts_with("/audit");
@@ -286,9 +290,9 @@ async fn a_released_backup_is_restored() {
 }
 
 #[test]
-fn a_released_audit_export_verifies() {
+fn released_audit_export_verifies() {
     for recording in Recording::all() {
-        run(Command::new(PROGRAM)
+        run(Command::new(NODE_BINARY)
             .args(["audit", "verify"])
             .arg(recording.path("audit.jsonl")));
     }

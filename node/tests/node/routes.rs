@@ -3,7 +3,7 @@
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
+use crate::http::{HttpRequest, HttpResponse};
 use crate::workflow::{declare_apps, publish};
 
 /// Every answer carries it back, whatever else it says.
@@ -14,7 +14,7 @@ const CORRELATION_ID: &str = "routes-17";
     clippy::wildcard_enum_match_arm,
     reason = "what the rows without an exception of their own have"
 )]
-fn example(route: &Route) -> String {
+fn example_path(route: &Route) -> String {
     let path = match route.id {
         RouteId::ReadConfig
         | RouteId::WriteConfig
@@ -49,7 +49,7 @@ fn is_stream(route: &Route) -> bool {
     matches!(route.id, RouteId::WatchRoot | RouteId::Watch)
 }
 
-async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> Answer {
+async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> HttpResponse {
     let method = match route.method {
         Method::Get => reqwest::Method::GET,
         Method::Put => reqwest::Method::PUT,
@@ -68,16 +68,16 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> Answer {
     } else {
         method
     };
-    let call = Call::new(method, format!("http://{address}{}", example(route)), key);
-    let call = if route.method == Method::Get {
-        call
+    let request = HttpRequest::new(method, format!("http://{address}{}", example_path(route)), key);
+    let request = if route.method == Method::Get {
+        request
     } else {
-        call.body("application/json", body(route))
+        request.body("application/json", example_body(route))
     };
-    let answer = call.header("x-correlation-id", CORRELATION_ID).await;
-    assert_eq!(answer.header("x-correlation-id"), CORRELATION_ID, "{:?}", route.id);
-    assert_eq!(answer.header("traceparent").len(), 55, "{:?}", route.id);
-    answer
+    let response = request.header("x-correlation-id", CORRELATION_ID).await;
+    assert_eq!(response.header("x-correlation-id"), CORRELATION_ID, "{:?}", route.id);
+    assert_eq!(response.header("traceparent").len(), 55, "{:?}", route.id);
+    response
 }
 
 /// A body that the route takes.
@@ -85,7 +85,7 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> Answer {
     clippy::wildcard_enum_match_arm,
     reason = "what the rows without an exception of their own have"
 )]
-fn body(route: &Route) -> &'static str {
+fn example_body(route: &Route) -> &'static str {
     match route.id {
         RouteId::OpenPublishRequest => r#"{"namespace":"/apps","key":"colour","text":"red"}"#,
         RouteId::DecidePublishRequest => {
@@ -106,7 +106,7 @@ fn body(route: &Route) -> &'static str {
     clippy::wildcard_enum_match_arm,
     reason = "what the rows without an exception of their own have"
 )]
-fn without_role(route: &Route) -> u16 {
+fn status_without_role(route: &Route) -> u16 {
     match route.id {
         // They list what the caller may read: nothing. Parsing reads no state.
         RouteId::Parse | RouteId::Whoami | RouteId::ListNamespaces | RouteId::ListPublishRequests => 200,
@@ -115,7 +115,7 @@ fn without_role(route: &Route) -> u16 {
 }
 
 /// What a viewer of the namespace gets.
-fn with_viewers_role(route: &Route) -> u16 {
+fn status_for_viewer(route: &Route) -> u16 {
     match route.id {
         RouteId::WriteConfig
         | RouteId::DeleteConfig
@@ -198,10 +198,10 @@ fn with_viewers_role(route: &Route) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_route_is_denied_unless_its_row_says_otherwise() {
+async fn every_route_denies_access_by_default() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
-    publish(&cluster, &cluster.courier(0), "request-1", "colour", "\"blue\"").await;
+    publish(&cluster, &cluster.operator_client(0), "request-1", "colour", "\"blue\"").await;
     let unknown = confman_node::auth::api_keys::generate("test").expect("randomness is there");
     let mut checked = 0;
     for route in ROUTES.iter().filter(|route| route.port != Port::Internal) {
@@ -211,33 +211,33 @@ async fn every_route_is_denied_unless_its_row_says_otherwise() {
             continue;
         }
         for key in [None, Some(""), Some("nonsense"), Some(unknown.as_str())] {
-            let answer = send(&cluster, route, key).await;
-            assert_eq!(answer.status, 401, "{name} with {key:?}");
-            assert!(answer.header("www-authenticate").contains("X-API-Key"), "{name}");
-            assert_eq!(answer.problem().field.as_deref(), Some("X-API-Key"), "{name}");
+            let response = send(&cluster, route, key).await;
+            assert_eq!(response.status, 401, "{name} with {key:?}");
+            assert!(response.header("www-authenticate").contains("X-API-Key"), "{name}");
+            assert_eq!(response.problem().field.as_deref(), Some("X-API-Key"), "{name}");
         }
-        let answer = send(&cluster, route, Some(&cluster.stranger_key)).await;
+        let response = send(&cluster, route, Some(&cluster.stranger_key)).await;
         assert_eq!(
-            answer.status,
-            without_role(route),
+            response.status,
+            status_without_role(route),
             "{name} without a role: {}",
-            answer.text
+            response.text
         );
-        let expected = with_viewers_role(route);
-        let answer = send(&cluster, route, Some(&cluster.reader_key)).await;
-        assert_eq!(answer.status, expected, "{name} with a role: {}", answer.text);
+        let expected = status_for_viewer(route);
+        let response = send(&cluster, route, Some(&cluster.reader_key)).await;
+        assert_eq!(response.status, expected, "{name} with a role: {}", response.text);
         checked += 1;
     }
     assert!(checked >= 7, "the table was walked");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_that_is_removed_from_the_folder_is_not_accepted_any_more() {
+async fn deleted_key_file_revokes_key() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     let stranger = cluster.api(0).with_key(&cluster.stranger_key);
     assert_eq!(stranger.get("/whoami").await.json()["principal"], "key:stranger");
     std::fs::remove_file(cluster.path("keys").join("stranger")).expect("the key can be removed");
-    stranger.get("/whoami").until(401, "").await;
+    stranger.get("/whoami").retry_until(401, "").await;
     let other = cluster.api(0).get("/whoami").await;
     assert_eq!(other.status, 200, "the other key still is");
 }

@@ -10,8 +10,8 @@ use crate::wait::eventually;
 
 /// The script that installs the server and, given arguments, runs it.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
-pub(crate) const ACCESS: &str = "confman-test";
-pub(crate) const SECRET: &str = "not-much-of-a-secret";
+pub(crate) const ACCESS_KEY_ID: &str = "confman-test";
+pub(crate) const SECRET_ACCESS_KEY: &str = "not-much-of-a-secret";
 
 /// A loopback address for a server that cannot report the port it chose.
 pub(crate) fn free_address() -> SocketAddr {
@@ -23,7 +23,7 @@ pub(crate) fn free_address() -> SocketAddr {
 pub(crate) struct S3Server {
     pub(crate) address: String,
     _process: Process,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl S3Server {
@@ -31,20 +31,20 @@ impl S3Server {
     pub(crate) async fn start() -> Self {
         let installed = Command::new(SCRIPT).status().expect("the script runs");
         assert!(installed.success(), "the server can be installed");
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary folder");
         // Every folder is a bucket.
-        std::fs::create_dir_all(folder.path().join("buckets/backups")).expect("the folder can be made");
+        std::fs::create_dir_all(dir.path().join("buckets/backups")).expect("the folder can be made");
         let address = free_address().to_string();
         let mut command = Command::new(SCRIPT);
         command
-            .args([&address, ACCESS, SECRET])
-            .arg(folder.path().join("buckets"))
+            .args([&address, ACCESS_KEY_ID, SECRET_ACCESS_KEY])
+            .arg(dir.path().join("buckets"))
             .stdout(Stdio::null());
-        let process = Process::start(command, &folder.path().join("log"));
+        let process = Process::start(command, &dir.path().join("log"));
         let server = Self {
             address,
             _process: process,
-            _folder: folder,
+            _dir: dir,
         };
         eventually("the server listens", async || {
             tokio::net::TcpStream::connect(&server.address).await.map(drop)
@@ -60,8 +60,8 @@ impl S3Server {
             ("AWS_ENDPOINT", format!("http://{}", self.address)),
             ("AWS_ALLOW_HTTP", "true".to_owned()),
             ("AWS_REGION", "us-east-1".to_owned()),
-            ("AWS_ACCESS_KEY_ID", ACCESS.to_owned()),
-            ("AWS_SECRET_ACCESS_KEY", SECRET.to_owned()),
+            ("AWS_ACCESS_KEY_ID", ACCESS_KEY_ID.to_owned()),
+            ("AWS_SECRET_ACCESS_KEY", SECRET_ACCESS_KEY.to_owned()),
         ]
     }
 }

@@ -4,15 +4,15 @@ use confman_api::problem::ProblemType;
 use http::Method;
 use serde_json::{Value, json};
 
-use crate::identity::{Tokens, cluster};
+use crate::identity::{TokenIssuer, cluster};
 
 fn inline(schema: &Value) -> Value {
     json!({"schema": {"inline": schema.to_string()}})
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_by_revision() {
-    let tokens = Tokens::new();
+async fn large_draft_7_schema_is_stored_and_referenced() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, carol) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "carol"));
     let governance = json!({"inherit": true, "roles": {"admin": ["user:corp/carol"]}});
@@ -33,7 +33,7 @@ async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_b
             "description": "x".repeat(300_000),
             "definitions": {"port": {"type": "integer", "format": "int64", "maximum": maximum}},
         });
-        let stored = ada.call(Method::PUT, "/schemas/shared/types");
+        let stored = ada.request(Method::PUT, "/schemas/shared/types");
         stored
             .body("application/json", format!("\u{feff}{types:#}"))
             .await
@@ -44,12 +44,12 @@ async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_b
 
     // Carol may not read the stored schema, and cannot tell what is in it.
     for schema in [port("/definitions/port"), port("/definitions/none")] {
-        for refused in [
+        for rejected in [
             carol.put("/namespaces/db:schema", inline(&schema)).await,
             carol.put("/namespaces/db:schema?dryRun=true", inline(&schema)).await,
             carol.put("/schemas/db", &schema).await,
         ] {
-            assert_eq!(refused.problem().detail, early.problem().detail);
+            assert_eq!(rejected.problem().detail, early.problem().detail);
         }
     }
     let dangling = ada.put("/schemas/db", port("/definitions/none")).await;
@@ -65,17 +65,17 @@ async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_b
         .assert_status(200);
     let indirect = json!({"schema": {"stored": {"path": "/db", "revision": 1}}});
     for path in ["/namespaces/db:schema", "/namespaces/db:schema?dryRun=true"] {
-        let refused = carol.put(path, &indirect).await;
-        assert_eq!(refused.problem().detail, early.problem().detail);
+        let rejected = carol.put(path, &indirect).await;
+        assert_eq!(rejected.problem().detail, early.problem().detail);
     }
 
     ada.put("/namespaces/db:schema", &binding).await.assert_status(200);
-    let ask = |value: Value| {
+    let submit = |value: Value| {
         ada.post(
             "/publish-requests",
             json!({"namespace": "/db", "key": "port", "value": value}),
         )
     };
-    ask(json!("5432")).await.assert_status(422);
-    ask(json!(5432)).await.assert_status(201);
+    submit(json!("5432")).await.assert_status(422);
+    submit(json!(5432)).await.assert_status(201);
 }

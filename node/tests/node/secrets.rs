@@ -5,12 +5,12 @@ use confman_core::namespace::{Governance, SchemaBinding};
 use reqwest::Method;
 use serde_json::json;
 
-use crate::views::Tree;
-use crate::writing::Dev;
+use crate::views::AppsTree;
+use crate::writing::DevNode;
 
 /// A namespace with a key that is sealed and one that is only sensitive, both written twice; the stranger views it.
-async fn secrets() -> Tree {
-    let tree = Tree::new().await;
+async fn setup() -> AppsTree {
+    let tree = AppsTree::new().await;
     let schema = r#"{"properties":{"token":{"x-confman-encrypted":true},"pin":{"x-confman-sensitive":true}}}"#;
     let roles = json!({"publisher": ["key:reader"], "viewer": ["key:stranger"]});
     let governance = Governance {
@@ -19,7 +19,7 @@ async fn secrets() -> Tree {
         ..Governance::inherited()
     };
     let body = tree.cluster.stamper.declare_governed("vault", "/vault", governance);
-    let declared = tree.cluster.courier(0).declare_namespace(&body).await;
+    let declared = tree.cluster.operator_client(0).declare_namespace(&body).await;
     declared.expect("root may declare");
     for (path, json) in [
         ("/vault/token", "\"hunter1\""),
@@ -33,14 +33,14 @@ async fn secrets() -> Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lists_and_views_show_a_sealed_value_like_a_read_of_it_alone() {
-    let tree = secrets().await;
-    let alone = tree.get("/config/vault/token", "application/json").await.json();
-    assert_eq!(alone["value"], "hunter2");
+async fn listings_and_views_decrypt_like_single_reads() {
+    let tree = setup().await;
+    let single = tree.get("/config/vault/token", "application/json").await.json();
+    assert_eq!(single["value"], "hunter2");
     let listed = tree.get("/config/vault?values=true", "application/json").await.json();
     assert_eq!(
         (&listed["items"][1], &listed["items"][0]["value"]),
-        (&alone, &"swordfish2".into())
+        (&single, &"swordfish2".into())
     );
     let view = tree.get("/effective/vault", "application/json").await.json();
     let secrets: Vec<_> = (view["items"].as_array().expect("items").iter())
@@ -58,17 +58,17 @@ async fn lists_and_views_show_a_sealed_value_like_a_read_of_it_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn neither_histories_nor_differences_show_what_is_sensitive() {
-    let tree = secrets().await;
+async fn history_and_diff_mask_sensitive_values() {
+    let tree = setup().await;
     for key in ["token", "pin"] {
         let versions = tree.get(&format!("/history/vault/{key}?values=true"), "*/*").await;
         let difference = tree.get(&format!("/history/vault/{key}:diff"), "*/*").await;
-        for answer in [&versions, &difference] {
-            answer.assert_status(200);
+        for response in [&versions, &difference] {
+            response.assert_status(200);
             assert!(
-                !answer.text.contains("hunter") && !answer.text.contains("swordfish"),
+                !response.text.contains("hunter") && !response.text.contains("swordfish"),
                 "{}",
-                answer.text
+                response.text
             );
         }
         let newest = &versions.json()["items"][0];
@@ -83,11 +83,14 @@ async fn neither_histories_nor_differences_show_what_is_sensitive() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn drafts_are_listed_for_editors_and_are_not_there_for_viewers() {
-    let tree = secrets().await;
+async fn drafts_are_visible_to_editors_but_not_viewers() {
+    let tree = setup().await;
     for (key, json) in [("colour", "\"green\""), ("pin", "\"swordfish3\"")] {
-        let call = tree.cluster.api(0).call(Method::PUT, &format!("/drafts/vault/{key}"));
-        call.body("application/json", json).await.assert_status(200);
+        let request = tree
+            .cluster
+            .api(0)
+            .request(Method::PUT, &format!("/drafts/vault/{key}"));
+        request.body("application/json", json).await.assert_status(200);
     }
     let as_editor = |query: &str| tree.cluster.api(0).get(&format!("/drafts/vault{query}"));
     let first = as_editor("?limit=1").await.json();
@@ -103,10 +106,10 @@ async fn drafts_are_listed_for_editors_and_are_not_there_for_viewers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_sealing_key_a_secret_is_refused_and_a_reference_taken() {
-    let mut tree = secrets().await;
+async fn missing_encryption_key_rejects_secrets_but_allows_references() {
+    let mut tree = setup().await;
     tree.cluster.kill(0);
-    std::fs::remove_file(tree.cluster.sealing_keys()).expect("the keys were there");
+    std::fs::remove_file(tree.cluster.encryption_keys_path()).expect("the keys were there");
     tree.cluster.start_ready(0).await;
     let api = tree.cluster.api(0);
     let plain = api.put("/config/vault/token", "hunter3").await;
@@ -119,9 +122,9 @@ async fn without_a_sealing_key_a_secret_is_refused_and_a_reference_taken() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
-    let mut tree = secrets().await;
-    let file = tree.cluster.sealing_keys();
+async fn new_encryption_key_is_loaded_without_restart() {
+    let mut tree = setup().await;
+    let file = tree.cluster.encryption_keys_path();
     let old = std::fs::read_to_string(&file).expect("the keys are there");
     let next = "next:HxwdGhsYGRYXFBUSExAREA8ODQwLCgkIBwYFBAMCAQA=\n";
     std::fs::write(&file, format!("{next}{old}")).expect("the keys can be written");
@@ -130,7 +133,7 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
         .await;
     // After a kill, a stale read may precede the replay of the last write.
     let path = "/config/vault/token?consistency=linearizable";
-    let token = async |tree: &Tree| tree.get(path, "text/plain").await.text;
+    let token = async |tree: &AppsTree| tree.get(path, "text/plain").await.text;
     assert_eq!(token(&tree).await, "hunter2", "of the key before");
     tree.put("/vault/token", "\"hunter3\"").await;
     // Alone it opens what it has sealed.
@@ -141,18 +144,18 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_for_what_is_live_already_hides_the_address_of_a_secret() {
-    let dev = Dev::start().await;
+async fn no_op_request_hides_secret_reference() {
+    let dev = DevNode::start().await;
     let schema = json!({"properties": {"pin": {"x-confman-sensitive": true}}});
-    dev.namespace("/vault", json!({"schema": {"inline": schema.to_string()}}))
+    dev.create_namespace("/vault", json!({"schema": {"inline": schema.to_string()}}))
         .await;
     for path in ["/config/vault/pin", "/drafts/vault/pin"] {
         let path = format!("{path}?type=secret-ref");
         let written = dev.api.put_text(&path, "vault://team/swordfish").await;
         written.assert_status(200);
     }
-    let asked = json!({"namespace": "/vault", "key": "pin"});
-    let opened = dev.api.post("/publish-requests", asked).await;
+    let body = json!({"namespace": "/vault", "key": "pin"});
+    let opened = dev.api.post("/publish-requests", body).await;
     assert_eq!(opened.json()["state"], "Published", "{}", opened.text);
     assert!(!opened.text.contains("swordfish"), "{}", opened.text);
 }

@@ -13,20 +13,20 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
 use crate::cluster::{Cluster, Settings};
-use crate::dev_mode::read_welcome;
-use crate::http::Call;
-use crate::process::{PROGRAM, Process};
+use crate::dev_mode::read_banner;
+use crate::http::HttpRequest;
+use crate::process::{NODE_BINARY, Process};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Keeps every span that it gets.
 #[derive(Clone, Default)]
-struct Receiver {
+struct SpanCollector {
     spans: Arc<Mutex<Vec<Span>>>,
 }
 
 #[tonic::async_trait]
-impl TraceService for Receiver {
+impl TraceService for SpanCollector {
     async fn export(
         &self,
         request: Request<ExportTraceServiceRequest>,
@@ -39,20 +39,20 @@ impl TraceService for Receiver {
     }
 }
 
-impl Receiver {
+impl SpanCollector {
     /// Listens, and says where.
     async fn start() -> (Self, String) {
-        let receiver = Self::default();
+        let collector = Self::default();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("it is bound");
         let serving = tonic::transport::Server::builder()
-            .add_service(TraceServiceServer::new(receiver.clone()))
+            .add_service(TraceServiceServer::new(collector.clone()))
             .serve_with_incoming(TcpListenerStream::new(listener));
         tokio::spawn(serving);
-        (receiver, format!("http://{address}"))
+        (collector, format!("http://{address}"))
     }
 
-    fn of_trace(&self, trace: &str) -> Vec<Span> {
+    fn spans_for_trace(&self, trace: &str) -> Vec<Span> {
         let spans = self.spans.lock().expect("no holder panics");
         let of_trace = spans.iter().filter(|span| hex(&span.trace_id) == trace);
         of_trace.cloned().collect()
@@ -77,16 +77,16 @@ fn attribute(span: &Span, key: &str) -> Option<String> {
     None
 }
 
-fn named<'a>(spans: &'a [Span], name: &str) -> Option<&'a Span> {
+fn find_span<'a>(spans: &'a [Span], name: &str) -> Option<&'a Span> {
     spans.iter().find(|span| span.name == name)
 }
 
-const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
-const CALLERS_SPAN: &str = "00f067aa0ba902b7";
-const REQUEST: &str = "PUT /api/v1/config/{*path}";
+const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
+const CALLER_SPAN_ID: &str = "00f067aa0ba902b7";
+const REQUEST_SPAN: &str = "PUT /api/v1/config/{*path}";
 /// Every span of a forwarded write, with the one it is a part of.
-const TREE: [(&str, &str); 5] = [
-    ("propose", REQUEST),
+const SPAN_TREE: [(&str, &str); 5] = [
+    ("propose", REQUEST_SPAN),
     ("forward to the leader", "propose"),
     ("forwarded write", "forward to the leader"),
     ("log append and commit", "forwarded write"),
@@ -94,44 +94,45 @@ const TREE: [(&str, &str); 5] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_forwarded_write_is_one_tree_of_spans_from_the_caller_to_the_audit_event() {
-    let (receiver, endpoint) = Receiver::start().await;
+async fn forwarded_write_produces_one_span_tree() {
+    let (collector, endpoint) = SpanCollector::start().await;
     let settings = Settings::nodes(3)
         .direct_writes()
-        .with_variable("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)
-        .with_variable("OTEL_BSP_SCHEDULE_DELAY", "50")
-        .with_variable("CONFMAN_LOG", "debug");
+        .with_env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)
+        .with_env("OTEL_BSP_SCHEDULE_DELAY", "50")
+        .with_env("CONFMAN_LOG", "debug");
     let cluster = Cluster::running(settings).await;
     let index = cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
     let follower = cluster.follower().await;
     cluster.wait_applied(follower, index).await;
 
     let api = cluster.api(follower);
-    let call = api.put_text("/config/apps/colour", "blue");
-    let written = call
-        .header("traceparent", format!("00-{TRACE}-{CALLERS_SPAN}-01"))
+    let request = api.put_text("/config/apps/colour", "blue");
+    let written = request
+        .header("traceparent", format!("00-{TRACE_ID}-{CALLER_SPAN_ID}-01"))
         .await;
     written.assert_status(200);
 
     let spans = eventually("every span has come", async || {
-        let spans = receiver.of_trace(TRACE);
+        let spans = collector.spans_for_trace(TRACE_ID);
         let names: Vec<_> = spans.iter().map(|span| span.name.clone()).collect();
-        let all = TREE.iter().all(|(name, _)| named(&spans, name).is_some()) && named(&spans, REQUEST).is_some();
+        let all = SPAN_TREE.iter().all(|(name, _)| find_span(&spans, name).is_some())
+            && find_span(&spans, REQUEST_SPAN).is_some();
         all.then_some(spans).ok_or(names)
     })
     .await;
-    let root = named(&spans, REQUEST).expect("it has come");
+    let root = find_span(&spans, REQUEST_SPAN).expect("it has come");
     assert_eq!(
         hex(&root.parent_span_id),
-        CALLERS_SPAN,
+        CALLER_SPAN_ID,
         "the caller's span is the parent of all"
     );
     assert_eq!(
         written.header("traceparent"),
-        format!("00-{TRACE}-{}-01", hex(&root.span_id))
+        format!("00-{TRACE_ID}-{}-01", hex(&root.span_id))
     );
-    for (name, parent) in TREE {
-        let (span, parent) = (named(&spans, name), named(&spans, parent));
+    for (name, parent) in SPAN_TREE {
+        let (span, parent) = (find_span(&spans, name), find_span(&spans, parent));
         let (span, parent) = (span.expect("it has come"), parent.expect("it has come"));
         assert_eq!(
             span.parent_span_id, parent.span_id,
@@ -146,8 +147,8 @@ async fn a_forwarded_write_is_one_tree_of_spans_from_the_caller_to_the_audit_eve
     let index = written.header("confman-index");
     let audit = api.get(&format!("/audit/apps?consistency=index={index}&limit=1")).await;
     let event = &audit.json()["items"][0];
-    assert_eq!(event["traceId"], TRACE, "{}", audit.text);
-    let apply = named(&spans, "apply").expect("it has come");
+    assert_eq!(event["traceId"], TRACE_ID, "{}", audit.text);
+    let apply = find_span(&spans, "apply").expect("it has come");
     assert_eq!(
         attribute(apply, "confman.audit.event_id").as_deref(),
         event["id"].as_str()
@@ -163,35 +164,36 @@ async fn a_forwarded_write_is_one_tree_of_spans_from_the_caller_to_the_audit_eve
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_are_answered_although_nobody_takes_the_spans() {
+async fn unresponsive_collector_does_not_block_requests() {
     // Connections are accepted by the system and never answered.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = silent.local_addr().expect("it is bound");
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(PROGRAM);
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let mut command = Command::new(NODE_BINARY);
     command
         .args(["dev", "--port", "0"])
         .env("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}"))
         .env("OTEL_BSP_SCHEDULE_DELAY", "10")
         .env("OTEL_BSP_MAX_QUEUE_SIZE", "16")
         .stdout(Stdio::piped());
-    let mut process = Process::start(command, &folder.path().join("log"));
-    let welcome = read_welcome(&mut process);
-    let url = format!("{}/api/v1/config/greeting", welcome.url);
+    let mut process = Process::start(command, &dir.path().join("log"));
+    let banner = read_banner(&mut process);
+    let url = format!("{}/api/v1/config/greeting", banner.url);
     for round in 0..60 {
-        let call = Call::new(Method::PUT, url.clone(), Some(&welcome.key)).body("application/json", round.to_string());
-        call.await.assert_status(200);
+        let request =
+            HttpRequest::new(Method::PUT, url.clone(), Some(&banner.key)).body("application/json", round.to_string());
+        request.await.assert_status(200);
     }
     let status = process.stop("-INT").await;
     assert_eq!(status.code(), Some(0), "and it stops all the same");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_protocol_than_grpc_is_refused_with_its_variable() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let run = Command::new(PROGRAM)
+async fn non_grpc_otlp_protocol_fails_at_startup() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let run = Command::new(NODE_BINARY)
         .args(["dev", "--port", "0", "--data-dir"])
-        .arg(folder.path())
+        .arg(dir.path())
         .env("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
         .env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
         .output()

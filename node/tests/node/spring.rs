@@ -7,22 +7,22 @@ use confman_core::namespace::{Governance, SchemaBinding};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::http::{Answer, Call};
-use crate::views::Tree;
+use crate::http::{HttpRequest, HttpResponse};
+use crate::views::AppsTree;
 
-fn sources(answer: &Answer) -> Value {
-    answer.assert_status(200);
-    let environment = answer.json();
+fn sources(response: &HttpResponse) -> Value {
+    response.assert_status(200);
+    let environment = response.json();
     let sources = environment["propertySources"].as_array().expect("a list");
     sources.iter().map(|it| json!([it["name"], it["source"]])).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_application_gets_what_its_caller_may_read_or_an_error() {
-    let tree = Tree::new().await;
+async fn application_gets_only_sources_its_caller_may_read() {
+    let tree = AppsTree::new().await;
     let cluster = &tree.cluster;
     let get = |path: &str, key: &str| {
-        Call::new(Method::GET, format!("http://{}{path}", cluster.http_address(0)), None)
+        HttpRequest::new(Method::GET, format!("http://{}{path}", cluster.http_address(0)), None)
             .header("accept", "application/vnd.spring-cloud.config-server.v2+json")
             .header(
                 "authorization",
@@ -38,8 +38,8 @@ async fn an_application_gets_what_its_caller_may_read_or_an_error() {
     assert_eq!(sources(&before), json!([eu, web, apps]));
     // The overridden colour is not in this caller's effective view.
     let apps = json!(["/apps", {"limit": 10, "web-key": true}]);
-    let answer = get("/spring/-/apps(_)web/EU", eu_only).await;
-    assert_eq!(sources(&answer), json!([eu, web, apps]));
+    let response = get("/spring/-/apps(_)web/EU", eu_only).await;
+    assert_eq!(sources(&response), json!([eu, web, apps]));
     for path in [
         "/spring/apps/web/default",
         "/spring/apps/none/eu",
@@ -56,27 +56,27 @@ async fn an_application_gets_what_its_caller_may_read_or_an_error() {
         ..Governance::inherited()
     };
     let body = cluster.stamper.declare_governed("prod", "/apps/web/prod", governance);
-    let declared = cluster.courier(0).declare_namespace(&body).await;
+    let declared = cluster.operator_client(0).declare_namespace(&body).await;
     declared.expect("root may declare");
     get("/spring/apps/web/prod", all)
         .await
         .assert_problem(ProblemType::NotAcceptable);
     tree.put("/apps/web/prod/token", "\"hunter2\"").await;
-    let answer = get("/spring/apps/web/prod", all).await;
+    let response = get("/spring/apps/web/prod", all).await;
     let prod = json!(["/apps/web/prod (profile-prod)", {"token": "hunter2"}]);
-    assert_eq!(sources(&answer), json!([prod]));
-    assert_eq!(answer.header("cache-control"), "no-store");
-    assert_ne!(answer.json()["version"], before.json()["version"]);
-    let answer = get("/spring/apps/web/EU,prod", all).await;
-    assert_eq!(sources(&answer).as_array().expect("a list")[..3], [prod, eu, web]);
-    let answer = get("/spring/apps/web/eu,prod", eu_only).await;
-    answer.assert_problem(ProblemType::Forbidden);
+    assert_eq!(sources(&response), json!([prod]));
+    assert_eq!(response.header("cache-control"), "no-store");
+    assert_ne!(response.json()["version"], before.json()["version"]);
+    let response = get("/spring/apps/web/EU,prod", all).await;
+    assert_eq!(sources(&response).as_array().expect("a list")[..3], [prod, eu, web]);
+    let response = get("/spring/apps/web/eu,prod", eu_only).await;
+    response.assert_problem(ProblemType::Forbidden);
 
     // No challenge makes a browser ask for Basic credentials, and other routes refuse them.
     for (path, key) in [("/spring/apps/web/eu", "wrong"), ("/api/v1/effective/apps", all)] {
-        let answer = get(path, key).await;
-        answer.assert_problem(ProblemType::Unauthorized);
-        answer.assert_field("Authorization");
-        assert!(!answer.header("www-authenticate").contains("Basic"));
+        let response = get(path, key).await;
+        response.assert_problem(ProblemType::Unauthorized);
+        response.assert_field("Authorization");
+        assert!(!response.header("www-authenticate").contains("Basic"));
     }
 }

@@ -24,7 +24,7 @@ impl Event {
 }
 
 /// An open stream.
-pub(crate) struct Stream {
+pub(crate) struct EventStream {
     response: Response,
     text: String,
     pub(crate) heartbeats: usize,
@@ -32,14 +32,14 @@ pub(crate) struct Stream {
 
 /// What to ask for.
 #[derive(Clone)]
-pub(crate) struct Request<'a> {
+pub(crate) struct WatchRequest<'a> {
     pub(crate) node: u8,
     pub(crate) path: &'a str,
     pub(crate) last_id: Option<String>,
     pub(crate) key: &'a str,
 }
 
-impl<'a> Request<'a> {
+impl<'a> WatchRequest<'a> {
     pub(crate) fn new(cluster: &'a Cluster, path: &'a str) -> Self {
         Self {
             node: 0,
@@ -51,7 +51,7 @@ impl<'a> Request<'a> {
 
     pub(crate) async fn send(&self, cluster: &Cluster) -> Response {
         let url = format!("http://{}/api/v1/watch{}", cluster.http_address(self.node), self.path);
-        let mut request = crate::http::endless().get(url).header("x-api-key", self.key);
+        let mut request = crate::http::streaming_client().get(url).header("x-api-key", self.key);
         if let Some(id) = &self.last_id {
             request = request.header("last-event-id", id);
         }
@@ -59,11 +59,11 @@ impl<'a> Request<'a> {
     }
 
     /// Opens the stream; gives its first event too.
-    pub(crate) async fn open(&self, cluster: &Cluster) -> (Stream, Event) {
+    pub(crate) async fn open(&self, cluster: &Cluster) -> (EventStream, Event) {
         let response = self.send(cluster).await;
         assert_eq!(response.status().as_u16(), 200, "{:?}", response.text().await);
         assert_eq!(response.headers()["content-type"], "text/event-stream");
-        let mut stream = Stream {
+        let mut stream = EventStream {
             response,
             text: String::new(),
             heartbeats: 0,
@@ -73,10 +73,10 @@ impl<'a> Request<'a> {
     }
 }
 
-impl Stream {
+impl EventStream {
     /// The next event; none after the last. Heartbeats alone do not keep it waiting for ever.
     pub(crate) async fn next(&mut self) -> Option<Event> {
-        timeout(DEADLINE, self.listen_for_event()).await.expect("an event")
+        timeout(DEADLINE, self.read_event()).await.expect("an event")
     }
 
     /// Asserts that the next event closes the stream for this reason.
@@ -85,10 +85,10 @@ impl Stream {
         assert_eq!((last.name.as_str(), last.data), ("closed", json!({"reason": reason})));
     }
 
-    async fn listen_for_event(&mut self) -> Option<Event> {
+    async fn read_event(&mut self) -> Option<Event> {
         loop {
             if let Some((block, rest)) = self.text.split_once("\n\n") {
-                let event = parse(block);
+                let event = parse_event(block);
                 let read = self.text.len() - rest.len();
                 self.text.drain(..read);
                 match event {
@@ -97,14 +97,14 @@ impl Stream {
                 }
                 continue;
             }
-            if !self.listen().await {
+            if !self.read_chunk().await {
                 return None;
             }
         }
     }
 
     /// Waits for more bytes; false if none come any more.
-    async fn listen(&mut self) -> bool {
+    async fn read_chunk(&mut self) -> bool {
         let chunk = timeout(DEADLINE, self.response.chunk())
             .await
             .expect("something is heard");
@@ -118,16 +118,16 @@ impl Stream {
     }
 
     /// Waits until the stream has said that it lives.
-    pub(crate) async fn heartbeat(&mut self) -> Duration {
-        let began = std::time::Instant::now();
+    pub(crate) async fn wait_heartbeat(&mut self) -> Duration {
+        let started = std::time::Instant::now();
         while !self.text.contains(":\n\n") {
-            assert!(self.listen().await, "the stream has ended");
+            assert!(self.read_chunk().await, "the stream has ended");
         }
-        began.elapsed()
+        started.elapsed()
     }
 }
 
-fn parse(block: &str) -> Option<Event> {
+fn parse_event(block: &str) -> Option<Event> {
     let field = |name: &str| {
         let mut lines = block
             .lines()

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use confman_api::problem::ProblemType;
 use confman_core::access::Role;
 use confman_node::auth::api_keys::{digest_of, generate};
-use confman_node::net::tls::Holder;
+use confman_node::net::tls::CertificateRole;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::certificates::{Authority, Identity, tls_client};
-use crate::cluster::{Cluster, INTERNAL, PEER, Settings};
+use crate::certificates::{TestCa, TlsIdentity, tls_client};
+use crate::cluster::{Cluster, INTERNAL_PORT, PEER_PORT, Settings};
 use crate::workflow::APPS;
 
 /// True if the node on `port` answers anything inside of the connection. A client of TLS 1.3 learns only then whether
 /// its certificate was accepted (RFC 8446 section 4.4.2.4).
-pub(crate) async fn is_let_in(cluster: &Cluster, port: u16, identity: Option<&Identity>) -> bool {
+pub(crate) async fn is_accepted(cluster: &Cluster, port: u16, identity: Option<&TlsIdentity>) -> bool {
     let stream = TcpStream::connect((cluster.ip(0), port))
         .await
         .expect("the port is open");
@@ -27,43 +27,49 @@ pub(crate) async fn is_let_in(cluster: &Cluster, port: u16, identity: Option<&Id
         return false;
     };
     let request = b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
-    let mut answer = [0; 16];
-    stream.write_all(request).await.is_ok() && stream.read(&mut answer).await.is_ok_and(|length| length > 0)
+    let mut response = [0; 16];
+    stream.write_all(request).await.is_ok() && stream.read(&mut response).await.is_ok_and(|length| length > 0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_port_lets_only_its_own_holders_in() {
+async fn each_port_accepts_only_its_certificate_kind() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     let other = Cluster::prepare(Settings::nodes(1));
     let own = &cluster.authority;
-    let node = own.issue(Holder::Node, &cluster.id, cluster.ip(0));
-    let courier = own.issue(Holder::Courier, &cluster.id, cluster.ip(0));
+    let node = own.issue(CertificateRole::Node, &cluster.id, cluster.ip(0));
+    let operator = own.issue(CertificateRole::Courier, &cluster.id, cluster.ip(0));
     assert!(
-        is_let_in(&cluster, INTERNAL, Some(&courier)).await,
+        is_accepted(&cluster, INTERNAL_PORT, Some(&operator)).await,
         "the courier on the internal port"
     );
-    assert!(is_let_in(&cluster, PEER, Some(&node)).await, "a node on the peer port");
     assert!(
-        !is_let_in(&cluster, INTERNAL, Some(&node)).await,
+        is_accepted(&cluster, PEER_PORT, Some(&node)).await,
+        "a node on the peer port"
+    );
+    assert!(
+        !is_accepted(&cluster, INTERNAL_PORT, Some(&node)).await,
         "a node on the internal port"
     );
     assert!(
-        !is_let_in(&cluster, PEER, Some(&courier)).await,
+        !is_accepted(&cluster, PEER_PORT, Some(&operator)).await,
         "the courier on the peer port"
     );
 
-    let stranger = Authority::new();
-    for port in [INTERNAL, PEER] {
-        assert!(!is_let_in(&cluster, port, None).await, "nobody in particular at {port}");
-        for holder in [Holder::Courier, Holder::Node] {
+    let stranger = TestCa::new();
+    for port in [INTERNAL_PORT, PEER_PORT] {
+        assert!(
+            !is_accepted(&cluster, port, None).await,
+            "nobody in particular at {port}"
+        );
+        for holder in [CertificateRole::Courier, CertificateRole::Node] {
             let unknown = stranger.issue(holder, &cluster.id, cluster.ip(0));
             assert!(
-                !is_let_in(&cluster, port, Some(&unknown)).await,
+                !is_accepted(&cluster, port, Some(&unknown)).await,
                 "{holder:?} of another CA at {port}"
             );
             let foreign = own.issue(holder, &other.id, cluster.ip(0));
             assert!(
-                !is_let_in(&cluster, port, Some(&foreign)).await,
+                !is_accepted(&cluster, port, Some(&foreign)).await,
                 "{holder:?} of another cluster at {port}"
             );
         }
@@ -71,42 +77,42 @@ async fn each_port_lets_only_its_own_holders_in() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_certificate_names_another_cluster_does_not_start() {
+async fn certificate_for_another_cluster_fails_at_startup() {
     let mut cluster = Cluster::prepare(Settings::nodes(1));
     let other = Cluster::prepare(Settings::nodes(1));
-    let foreign = cluster.authority.issue(Holder::Node, &other.id, cluster.ip(0));
+    let foreign = cluster.authority.issue(CertificateRole::Node, &other.id, cluster.ip(0));
     foreign.write(&cluster.path("tls-0"), &cluster.authority);
     cluster.start_node(0);
-    let status = cluster.process(0).end().await;
+    let status = cluster.process(0).wait_exit().await;
     assert_eq!(status.code(), Some(1));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_authenticates_again_what_a_follower_forwards() {
+async fn leader_reauthenticates_forwarded_writes() {
     let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes());
-    let folders: Vec<_> = (0..3).map(|index| cluster.own_keys(index)).collect();
+    let key_dirs: Vec<_> = (0..3).map(|index| cluster.private_api_keys_dir(index)).collect();
     for index in 0..3 {
         cluster.start_node(index);
     }
-    cluster.bootstrap(&cluster.initialise()).await;
+    cluster.bootstrap(&cluster.bootstrap_request()).await;
     let roles = [(Role::Publisher, "key:reader"), (Role::Publisher, "key:late")];
     let index = cluster.declare(APPS, "/apps", &roles).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.wait_applied(follower, index).await;
 
     let late = generate("test").expect("randomness is there");
-    let give = |node: u8| std::fs::write(folders[usize::from(node)].join("late"), digest_of(&late).to_string());
-    give(follower).expect("the key can be written");
+    let install_key = |node: u8| std::fs::write(key_dirs[usize::from(node)].join("late"), digest_of(&late).to_string());
+    install_key(follower).expect("the key can be written");
     let api = cluster.api(follower);
     let put = |key: &str| api.with_key(key).put_text("/config/apps/colour", "blue");
-    api.with_key(&late).get("/whoami").until(200, "").await;
-    let refused = put(&late).await.problem();
-    assert_eq!(refused.kind(), Some(ProblemType::Unauthorized), "{refused:?}");
-    assert!(refused.detail.contains("leader"), "{}", refused.detail);
+    api.with_key(&late).get("/whoami").retry_until(200, "").await;
+    let rejected = put(&late).await.problem();
+    assert_eq!(rejected.kind(), Some(ProblemType::Unauthorized), "{rejected:?}");
+    assert!(rejected.detail.contains("leader"), "{}", rejected.detail);
     assert_eq!(put(&cluster.reader_key).await.status, 200);
 
-    give(leader).expect("the key can be written");
-    put(&late).until(200, "").await;
+    install_key(leader).expect("the key can be written");
+    put(&late).retry_until(200, "").await;
     for node in [leader, follower] {
         assert!(!cluster.log(node).contains(&late), "a key is never logged");
     }

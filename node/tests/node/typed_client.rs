@@ -25,43 +25,43 @@ use confman_core::publish_request::{Operation, RequestState};
 use confman_testing::builders::{key, path};
 use serde_json::value::RawValue;
 
-use crate::dev_mode::read_welcome;
+use crate::dev_mode::read_banner;
 use crate::http::typed_client;
-use crate::process::{PROGRAM, Process};
+use crate::process::{NODE_BINARY, Process};
 
 /// One node in dev mode, and who calls it.
-struct Dev {
-    folder: tempfile::TempDir,
+struct DevClients {
+    dir: tempfile::TempDir,
     process: Process,
-    program: Client,
+    app: Client,
     ada: Client,
     bob: Client,
 }
 
-impl Dev {
+impl DevClients {
     fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let mut command = Command::new(PROGRAM);
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let mut command = Command::new(NODE_BINARY);
         command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-        let mut process = Process::start(command, &folder.path().join("log"));
-        let welcome = read_welcome(&mut process);
-        let program = typed_client(&[welcome.url], &welcome.key, Duration::from_mins(1));
+        let mut process = Process::start(command, &dir.path().join("log"));
+        let banner = read_banner(&mut process);
+        let app = typed_client(&[banner.url], &banner.key, Duration::from_mins(1));
         let person = |authorization: &str| {
             let token = authorization.strip_prefix("Bearer ").expect("a bearer token");
-            program.with_token(token)
+            app.with_token(token)
         };
         Self {
-            ada: person(&welcome.ada),
-            bob: person(&welcome.bob),
-            folder,
+            ada: person(&banner.ada),
+            bob: person(&banner.bob),
+            dir,
             process,
-            program,
+            app,
         }
     }
 
     async fn stop(mut self) {
         self.process.stop("-INT").await;
-        drop(self.folder);
+        drop(self.dir);
     }
 }
 
@@ -69,11 +69,11 @@ fn json(text: &str) -> Box<RawValue> {
     RawValue::from_string(text.to_owned()).expect("JSON")
 }
 
-fn kind<T: std::fmt::Debug>(answer: Result<T, ClientError>) -> Option<ProblemType> {
-    answer.expect_err("it is refused").problem()?.kind()
+fn problem_type<T: std::fmt::Debug>(response: Result<T, ClientError>) -> Option<ProblemType> {
+    response.expect_err("it is refused").problem()?.kind()
 }
 
-fn one_a_page() -> Paging {
+fn one_per_page() -> Paging {
     Paging {
         limit: Some(1),
         cursor: None,
@@ -90,28 +90,28 @@ async fn create(client: &Client, namespace: &NamespacePath, workflow: Option<Wor
         path: namespace.clone(),
         settings: NamespaceSettings::from_governance(governance),
     };
-    in_force(client.create_namespace(&body).await)
+    expect_in_force(client.create_namespace(&body).await)
 }
 
-fn in_force<T>(answer: Result<GovernedResult<T>, ClientError>) -> T {
-    match answer.expect("it is accepted") {
+fn expect_in_force<T>(response: Result<GovernedResult<T>, ClientError>) -> T {
+    match response.expect("it is accepted") {
         GovernedResult::InForce(view) => view,
         GovernedResult::Pending(pending) => unreachable!("others decide {pending:?}"),
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_people_decide_goes_through_the_typed_client() {
-    let dev = Dev::start();
-    let Dev { ada, bob, program, .. } = &dev;
+async fn typed_client_supports_review_workflow() {
+    let dev = DevClients::start();
+    let DevClients { ada, bob, app, .. } = &dev;
     let (shop, rate) = (path("/shop"), key("rate"));
     create(ada, &shop, Some(Workflow::REVIEWED)).await;
     let workflow = ada.workflow(&shop).await.expect("an answer").expect("it is there");
     assert_eq!(workflow.workflow, Some(Workflow::REVIEWED));
-    let direct = program
+    let direct = app
         .write_value(&shop, &rate, NewValue::Json(json("1000")), Precondition::Any)
         .await;
-    assert_eq!(kind(direct), Some(ProblemType::ApprovalRequired));
+    assert_eq!(problem_type(direct), Some(ProblemType::ApprovalRequired));
 
     let drafted = ada
         .write_draft(&shop, &rate, NewValue::Json(json("1000")), Precondition::Absent)
@@ -119,10 +119,10 @@ async fn what_people_decide_goes_through_the_typed_client() {
         .expect("a draft");
     let drafts = ada.drafts(&shop, &Paging::default()).await.expect("a page");
     assert_eq!(drafts.items[0].digest, drafted.digest);
-    let of_draft = OpenRequestBody::new(shop.clone(), rate.clone(), Operation::Put);
-    let request = ada.open_request(&of_draft).await.expect("a request");
+    let from_draft = OpenRequestBody::new(shop.clone(), rate.clone(), Operation::Put);
+    let request = ada.open_request(&from_draft).await.expect("a request");
     assert_eq!(
-        kind(ada.approve(&request.id, request.digest, None).await),
+        problem_type(ada.approve(&request.id, request.digest, None).await),
         Some(ProblemType::SelfApproval)
     );
     let waiting = RequestFilter {
@@ -134,7 +134,7 @@ async fn what_people_decide_goes_through_the_typed_client() {
         assert_eq!(page.expect("a page").items.len(), count);
     }
     let other = bob.reject(&request.id, Some(Digest::of(b"other")), None).await;
-    assert_eq!(kind(other), Some(ProblemType::DigestMismatch));
+    assert_eq!(problem_type(other), Some(ProblemType::DigestMismatch));
     let rejected = bob.reject(&request.id, Some(request.digest), Some("too much")).await;
     let rejected = rejected.expect("it is rejected");
     assert_eq!(rejected.state, RequestState::Rejected);
@@ -146,7 +146,7 @@ async fn what_people_decide_goes_through_the_typed_client() {
     for (version, value) in [(1, "10"), (2, "20")] {
         let body = OpenRequestBody {
             value: Some(json(value)),
-            ..of_draft.clone()
+            ..from_draft.clone()
         };
         let once = ada.with_idempotency_key(IdempotencyKey::parse(&format!("rate-{value}")).expect("a key"));
         let request = once.open_request(&body).await.expect("a request");
@@ -164,15 +164,15 @@ async fn what_people_decide_goes_through_the_typed_client() {
     };
     let approved = ada.approve(&request.id, request.digest, None).await.expect("approved");
     assert_eq!(approved.published_version, Some(3));
-    let live = program.value(&shop, &rate).await.expect("an answer");
+    let live = app.value(&shop, &rate).await.expect("an answer");
     assert_eq!(live.expect("it is live").value.get(), "10");
-    let second = program.value_of_version(&shop, &rate, 2).await.expect("an answer");
+    let second = app.value_of_version(&shop, &rate, 2).await.expect("an answer");
     assert_eq!(second.expect("it is retained").value.get(), "20");
-    let history = program.history(&shop, &rate, true, &one_a_page()).await;
+    let history = app.history(&shop, &rate, true, &one_per_page()).await;
     let history = history.expect("an answer").expect("there is a key");
     assert_eq!(history.items[0].value.as_ref().map(|value| value.get()), Some("10"));
     let next = history.next_page().expect("there is more");
-    let history = program.history(&shop, &rate, true, &next).await;
+    let history = app.history(&shop, &rate, true, &next).await;
     assert_eq!(history.expect("an answer").expect("there is a key").items[0].version, 2);
     let query = AuditQuery {
         action: Some(AuditAction::ConfigPublished),
@@ -195,10 +195,10 @@ async fn what_people_decide_goes_through_the_typed_client() {
 }
 
 /// Reads `token` and `word` of a namespace by every listing and in every form.
-async fn reads_in_every_form(program: &Client, tools: &NamespacePath, word: &ConfigKey) {
-    let (mut paging, mut names) = (Some(one_a_page()), Vec::new());
+async fn assert_all_representations(app: &Client, tools: &NamespacePath, word: &ConfigKey) {
+    let (mut paging, mut names) = (Some(one_per_page()), Vec::new());
     while let Some(page) = paging {
-        let keys = program.keys(tools, &KeyFilter::default(), &page).await.expect("a page");
+        let keys = app.keys(tools, &KeyFilter::default(), &page).await.expect("a page");
         names.extend(keys.items.iter().map(|item| item.key.to_string()));
         paging = keys.next_page();
     }
@@ -208,37 +208,30 @@ async fn reads_in_every_form(program: &Client, tools: &NamespacePath, word: &Con
         recursive: true,
     };
     let root = NamespacePath::root();
-    let values = program
-        .values(&root, &filter, &Paging::default())
-        .await
-        .expect("a page");
+    let values = app.values(&root, &filter, &Paging::default()).await.expect("a page");
     let values: Vec<_> = values.items.iter().map(|item| item.value.get()).collect();
     assert_eq!(values, ["\"one\""]);
-    let view = program
-        .value(tools, word)
-        .await
-        .expect("an answer")
-        .expect("it is there");
-    let text = program.formatted_value(tools, word, Representation::Text).await;
+    let view = app.value(tools, word).await.expect("an answer").expect("it is there");
+    let text = app.formatted_value(tools, word, Representation::Text).await;
     let text = text.expect("an answer").expect("it is there");
     assert_eq!(text.bytes, b"one");
     assert_eq!(text.media_type, Representation::Text.media_type());
     assert_eq!((text.version, text.digest), (view.version, view.digest));
     let form = Representation::Octets;
-    let seen = program.formatted_effective_value(tools, word, form).await;
+    let seen = app.formatted_effective_value(tools, word, form).await;
     assert_eq!(seen.expect("an answer").expect("it is there").bytes, b"one");
-    let none = program.formatted_value(tools, &key("none"), form).await;
+    let none = app.formatted_value(tools, &key("none"), form).await;
     assert!(none.expect("an answer").is_none());
     let form = ViewRepresentation::Properties;
-    let file = program.effective_file(tools, form).await.expect("a file");
+    let file = app.effective_file(tools, form).await.expect("a file");
     assert!(file.contains("word=one"), "{file}");
 
     let index = view.position.index;
-    let own = program.with_consistency(Consistency::AtLeast(index));
+    let own = app.with_consistency(Consistency::AtLeast(index));
     let own = own.with_max_age(Duration::from_mins(1));
     assert!(own.value(tools, word).await.expect("an answer").is_some());
     let all = KeyFilter::default();
-    let waited = program.wait_for_keys(tools, &all, 1, Duration::from_secs(30)).await;
+    let waited = app.wait_for_keys(tools, &all, 1, Duration::from_secs(30)).await;
     let waited = waited.expect("something has changed");
     assert!(waited.index >= index);
     let LongPollChange::Found(page) = waited.change else {
@@ -248,53 +241,46 @@ async fn reads_in_every_form(program: &Client, tools: &NamespacePath, word: &Con
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_program_does_goes_through_the_typed_client() {
-    let dev = Dev::start();
-    let program = &dev.program;
+async fn typed_client_supports_application_operations() {
+    let dev = DevClients::start();
+    let app = &dev.app;
     let (tools, word) = (path("/tools"), key("word"));
-    create(program, &tools, None).await;
-    let first = program
+    create(app, &tools, None).await;
+    let first = app
         .write_value(&tools, &word, NewValue::Text("one".to_owned()), Precondition::Absent)
         .await
         .expect("a version");
-    let again = program
+    let again = app
         .write_value(&tools, &word, NewValue::Text("two".to_owned()), Precondition::Absent)
         .await;
-    assert_eq!(kind(again), Some(ProblemType::PreconditionFailed));
+    assert_eq!(problem_type(again), Some(ProblemType::PreconditionFailed));
     let secret = NewValue::SecretRef("env://TOKEN".to_owned());
-    program
-        .write_value(&tools, &key("token"), secret, Precondition::Any)
+    app.write_value(&tools, &key("token"), secret, Precondition::Any)
         .await
         .expect("a reference");
     let changes = MetaPatch {
         description: Some(Some("a word".to_owned())),
         ..MetaPatch::default()
     };
-    let meta = in_force(program.update_metadata(&tools, &word, &changes).await);
-    let read = program.metadata(&tools, &word).await.expect("an answer");
+    let meta = expect_in_force(app.update_metadata(&tools, &word, &changes).await);
+    let read = app.metadata(&tools, &word).await.expect("an answer");
     assert_eq!(read.as_ref(), Some(&meta));
 
     let schema = json("{\"properties\":{\"retries\":{\"type\":\"integer\"}}}");
-    let stored = program
-        .write_schema(&tools, &schema, Some(0))
-        .await
-        .expect("it is stored");
+    let stored = app.write_schema(&tools, &schema, Some(0)).await.expect("it is stored");
     assert_eq!(stored.revision, 1);
-    let read = program.schema(&tools, None).await.expect("an answer");
+    let read = app.schema(&tools, None).await.expect("an answer");
     assert_eq!(read.expect("it is there").revision, 1);
     let binding = Some(SchemaBinding::Stored(SchemaReference {
         path: tools.clone(),
         revision: 1,
     }));
-    let report = program
-        .try_schema(&tools, binding.clone())
-        .await
-        .expect("it can be tried");
+    let report = app.try_schema(&tools, binding.clone()).await.expect("it can be tried");
     assert!(report.live.is_empty() && report.requests.is_empty(), "{report:?}");
-    in_force(program.bind_schema(&tools, binding.clone(), None).await);
-    let bound = program.schema_binding(&tools).await.expect("an answer");
+    expect_in_force(app.bind_schema(&tools, binding.clone(), None).await);
+    let bound = app.schema_binding(&tools).await.expect("an answer");
     assert_eq!(bound.expect("it is there").schema, binding);
-    let wrong = program
+    let wrong = app
         .write_value(
             &tools,
             &key("retries"),
@@ -302,10 +288,10 @@ async fn what_a_program_does_goes_through_the_typed_client() {
             Precondition::Any,
         )
         .await;
-    assert_eq!(kind(wrong), Some(ProblemType::ValidationFailed));
+    assert_eq!(problem_type(wrong), Some(ProblemType::ValidationFailed));
 
-    reads_in_every_form(program, &tools, &word).await;
-    let deleted = program
+    assert_all_representations(app, &tools, &word).await;
+    let deleted = app
         .delete_value(
             &tools,
             &word,
@@ -315,33 +301,32 @@ async fn what_a_program_does_goes_through_the_typed_client() {
         .expect("it is deleted");
     assert_eq!(deleted.version, 2);
     let gone = path("/gone");
-    let created = create(program, &gone, None).await;
+    let created = create(app, &gone, None).await;
     let settings = NamespaceSettings::from_governance(Governance {
         owner: Some("platform".to_owned()),
         ..Governance::inherited()
     });
-    let written = in_force(program.set_namespace(&gone, &settings, Some(created.revision)).await);
-    let stale = program.delete_namespace(&gone, Some(created.revision)).await;
-    assert_eq!(kind(stale), Some(ProblemType::PreconditionFailed));
-    program
-        .delete_namespace(&gone, Some(written.revision))
+    let written = expect_in_force(app.set_namespace(&gone, &settings, Some(created.revision)).await);
+    let stale = app.delete_namespace(&gone, Some(created.revision)).await;
+    assert_eq!(problem_type(stale), Some(ProblemType::PreconditionFailed));
+    app.delete_namespace(&gone, Some(written.revision))
         .await
         .expect("it is deleted");
-    assert!(program.namespace(&gone).await.expect("an answer").is_none());
-    let listed = program.namespaces(&Paging::default()).await.expect("a page");
+    assert!(app.namespace(&gone).await.expect("an answer").is_none());
+    let listed = app.namespaces(&Paging::default()).await.expect("a page");
     let paths: Vec<_> = listed.items.iter().map(|item| item.path.as_str()).collect();
     assert_eq!(paths, ["/", "/tools"]);
 
-    assert_eq!(program.health().await.expect("it works").status, "ok");
-    assert_eq!(program.readiness(true).await.expect("it is ready").status, "ready");
-    assert!(program.openapi().await.expect("a text").contains("\"openapi\""));
+    assert_eq!(app.health().await.expect("it works").status, "ok");
+    assert_eq!(app.readiness(true).await.expect("it is ready").status, "ready");
+    assert!(app.openapi().await.expect("a text").contains("\"openapi\""));
     dev.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
-    let dev = Dev::start();
-    let Dev { program, ada, bob, .. } = &dev;
+async fn typed_client_supports_cluster_administration() {
+    let dev = DevClients::start();
+    let DevClients { app, ada, bob, .. } = &dev;
     let public_key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]).verifying_key();
     let in_a_day = confman_node::time::now().as_millis() + 24 * 3_600_000;
     let key = StampKey {
@@ -356,7 +341,7 @@ async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
     let request = bob.publish_request(&pending.request_id).await.expect("an answer");
     let digest = request.expect("it is there").digest;
     assert_eq!(
-        kind(ada.approve(&pending.request_id, digest, None).await),
+        problem_type(ada.approve(&pending.request_id, digest, None).await),
         Some(ProblemType::SelfApproval)
     );
     let approved = bob.approve(&pending.request_id, digest, None).await;
@@ -368,19 +353,16 @@ async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
     let again = ada.add_stamp_key(&key).await.expect("it is there already");
     assert_eq!(again, GovernedResult::InForce(key));
 
-    let status = program.cluster_status().await.expect("the status");
+    let status = app.cluster_status().await.expect("the status");
     let [member] = status.members.as_slice() else {
         unreachable!("dev mode is one node: {status:?}")
     };
-    let led = program.transfer_leader(Some(&member.node_id)).await;
-    assert_eq!(led.expect("it leads already").leader, member.node_id);
-    let joined = program
-        .add_member(&member.address)
-        .await
-        .expect("it is a member already");
+    let transferred = app.transfer_leader(Some(&member.node_id)).await;
+    assert_eq!(transferred.expect("it leads already").leader, member.node_id);
+    let joined = app.add_member(&member.address).await.expect("it is a member already");
     assert_eq!(joined.state, MembershipState::Voter);
-    let last = program.remove_member(&member.node_id).await;
-    assert_eq!(kind(last), Some(ProblemType::Conflict));
-    assert!(program.take_snapshot().await.expect("a snapshot").snapshot_index > 0);
+    let last = app.remove_member(&member.node_id).await;
+    assert_eq!(problem_type(last), Some(ProblemType::Conflict));
+    assert!(app.take_snapshot().await.expect("a snapshot").snapshot_index > 0);
     dev.stop().await;
 }

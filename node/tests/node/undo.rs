@@ -7,34 +7,34 @@ use confman_node::time::now;
 use serde_json::{Value, json};
 
 use crate::cluster::Settings;
-use crate::http::{Answer, Api};
-use crate::identity::{Tokens, cluster, cluster_of};
+use crate::http::{ApiClient, HttpResponse};
+use crate::identity::{TokenIssuer, cluster, cluster_with_settings};
 use crate::wait::eventually;
 
-fn path(request: &Value) -> String {
+fn request_path(request: &Value) -> String {
     format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
 }
 
-async fn decide(by: &Api, request: &Value, action: &str) -> Answer {
+async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
     by.post(
-        &format!("{}/{action}", path(request)),
+        &format!("{}/{action}", request_path(request)),
         json!({"digest": request["digest"]}),
     )
     .await
 }
 
 /// The request as it is after its approval.
-async fn approved(ada: &Api, bob: &Api, body: Value) -> Value {
+async fn submit_and_approve(ada: &ApiClient, bob: &ApiClient, body: Value) -> Value {
     let submitted = ada.post("/publish-requests", body).await;
     submitted.assert_status(201);
-    let answer = decide(bob, &submitted.json(), "approve").await;
-    answer.assert_status(200);
-    answer.json()
+    let response = decide(bob, &submitted.json(), "approve").await;
+    response.assert_status(200);
+    response.json()
 }
 
-async fn when(api: &Api, request: &Value, state: &str) -> Value {
+async fn wait_for_state(api: &ApiClient, request: &Value, state: &str) -> Value {
     let found = eventually(state, async || {
-        let found = api.get(&path(request)).await.json();
+        let found = api.get(&request_path(request)).await.json();
         if found["state"] == state { Ok(found) } else { Err(found) }
     });
     found.await
@@ -45,8 +45,8 @@ fn in_seconds(seconds: i64) -> Timestamp {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_it_is_lifted() {
-    let tokens = Tokens::new();
+async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
     let schema = json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"maximum": 65535}}});
@@ -54,7 +54,7 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
     ada.put("/namespaces/app", json!({"governance": governance}))
         .await
         .assert_status(200);
-    approved(
+    submit_and_approve(
         &ada,
         &bob,
         json!({"namespace": "/app", "key": "password", "text": "old"}),
@@ -67,17 +67,17 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
         ("publishAt", json!("2020-01-01T00:00:00Z")),
         ("publishAt", json!("2999-01-01 10:00")),
     ] {
-        let refused = ada
+        let rejected = ada
             .post(
                 "/publish-requests",
                 json!({"namespace": "/app", "key": "a", "value": 1, field: value}),
             )
             .await;
-        refused.assert_problem(ProblemType::InvalidBody);
-        refused.assert_field(field);
+        rejected.assert_problem(ProblemType::InvalidBody);
+        rejected.assert_field(field);
     }
     let changes = json!([{"key": "password", "text": "new"}, {"key": "port", "value": 80}]);
-    let bad = approved(
+    let bad = submit_and_approve(
         &ada,
         &bob,
         json!({"namespace": "/app", "changes": changes, "undoWindow": "90m"}),
@@ -85,7 +85,7 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
     .await;
     assert_eq!(bad["undoWindow"], "1h30m");
     assert_eq!(
-        ada.get(&path(&bad)).await.json()["review"]["refusals"].get("undo"),
+        ada.get(&request_path(&bad)).await.json()["review"]["refusals"].get("undo"),
         None
     );
 
@@ -96,14 +96,14 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
     }
     let freeze = json!({"freeze": {"reason": "Black Friday"}});
     ada.put("/namespaces/app:freeze", freeze).await.assert_status(200);
-    let waiting = approved(
+    let waiting = submit_and_approve(
         &ada,
         &bob,
         json!({"namespace": "/app", "key": "colour", "text": "blue"}),
     )
     .await;
     assert_eq!(
-        when(&ada, &waiting, "Approved").await["review"]["waiting"]["reason"],
+        wait_for_state(&ada, &waiting, "Approved").await["review"]["waiting"]["reason"],
         "Frozen"
     );
     assert_eq!(
@@ -111,7 +111,7 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
         "Black Friday"
     );
 
-    ada.post(&format!("{}/undo", path(&bad)), json!({}))
+    ada.post(&format!("{}/undo", request_path(&bad)), json!({}))
         .await
         .assert_field("digest");
     assert_eq!(decide(&ada, &bad, "undo").await.json()["undone"]["by"], "user:corp/ada");
@@ -121,34 +121,37 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
 
     let lift = ada.put("/namespaces/app:freeze", json!({"freeze": null})).await;
     lift.assert_status(202);
-    let lift = ada.get(&path(&json!({"id": lift.json()["requestId"]}))).await.json();
+    let lift = ada
+        .get(&request_path(&json!({"id": lift.json()["requestId"]})))
+        .await
+        .json();
     decide(&bob, &lift, "approve").await.assert_status(200);
-    when(&ada, &waiting, "Published").await;
+    wait_for_state(&ada, &waiting, "Published").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_leader_publishes_what_is_scheduled_once_and_validates_it_again() {
-    let tokens = Tokens::new();
-    let mut cluster = cluster_of(&tokens, Settings::nodes(3)).await;
+async fn new_leader_revalidates_and_publishes_scheduled_requests_once() {
+    let tokens = TokenIssuer::new();
+    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_of(&cluster, follower, name));
+    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, follower, name));
     ada.put("/namespaces/app", json!({"governance": {}}))
         .await
         .assert_status(200);
     let body = |key| json!({"namespace": "/app", "key": key, "value": 1, "publishAt": in_seconds(5)});
     let (good, broken) = (
-        approved(&ada, &bob, body("good")).await,
-        approved(&ada, &bob, body("broken")).await,
+        submit_and_approve(&ada, &bob, body("good")).await,
+        submit_and_approve(&ada, &bob, body("broken")).await,
     );
     let schema = json!({"schema": {"inline": json!({"properties": {"broken": false}}).to_string()}});
     ada.put("/namespaces/app:schema", schema).await.assert_status(200);
     cluster.kill(leader);
 
-    let published = when(&ada, &good, "Published").await;
+    let published = wait_for_state(&ada, &good, "Published").await;
     let at = published["steps"][2]["at"].as_str();
     assert!(at >= good["publishAt"].as_str(), "{published}");
     assert_eq!(published["publishedVersion"], 1);
-    let ended = when(&ada, &broken, "Superseded").await;
+    let ended = wait_for_state(&ada, &broken, "Superseded").await;
     assert!(
         ended["steps"][2]["comment"].to_string().contains("violates the schema"),
         "{ended}"
@@ -156,8 +159,8 @@ async fn a_new_leader_publishes_what_is_scheduled_once_and_validates_it_again() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_operator_learns_whose_changes_a_projection_shows_and_undoes_one() {
-    let tokens = Tokens::new();
+async fn operator_lists_projected_publications_and_undoes_one() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
     ada.put("/namespaces/app", json!({"governance": {}}))
@@ -167,16 +170,19 @@ async fn the_operator_learns_whose_changes_a_projection_shows_and_undoes_one() {
     ada.put("/namespaces/app/eu", projected).await.assert_status(200);
     let publish = async |namespace: &str, key: &str| {
         let body = json!({"namespace": namespace, "key": key, "text": namespace, "undoWindow": "1h", "autoUndo": true});
-        approved(&ada, &bob, body).await
+        submit_and_approve(&ada, &bob, body).await
     };
     let own = publish("/app/eu", "size").await;
     let inherited = publish("/app", "colour").await;
     let added = publish("/app/eu", "rate").await;
     publish("/app", "size").await;
 
-    let (courier, eu) = (cluster.courier(0), NamespacePath::parse("/app/eu").expect("a path"));
+    let (node_client, eu) = (
+        cluster.operator_client(0),
+        NamespacePath::parse("/app/eu").expect("a path"),
+    );
     let listed = async |effective, after| {
-        courier
+        node_client
             .publications(&eu, effective, after, u64::MAX)
             .await
             .expect("a list")
@@ -196,7 +202,7 @@ async fn the_operator_learns_whose_changes_a_projection_shows_and_undoes_one() {
             digest: all[at].digest.expect("a digest"),
             cause: "pod canary-0 is in CrashLoopBackOff".to_owned(),
         };
-        courier
+        node_client
             .undo_rollout(all[at].request_id.as_ref().expect("an ID"), rollout)
             .await
     };
@@ -213,8 +219,8 @@ async fn the_operator_learns_whose_changes_a_projection_shows_and_undoes_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn auto_undo_without_a_rollout_or_watch_is_warned_about() {
-    let tokens = Tokens::new();
+async fn auto_undo_without_rollout_or_watch_warns() {
+    let tokens = TokenIssuer::new();
     let cluster = cluster(&tokens).await;
     let ada = tokens.api(&cluster, "ada");
     let settings = json!({"governance": {"workflow": {"warnings": "deny"}}});

@@ -5,21 +5,21 @@ use std::net::SocketAddr;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::http::{Call, raw};
-use crate::writing::Dev;
+use crate::http::{HttpRequest, send_raw};
+use crate::writing::DevNode;
 
 /// The status and `Location` of one request without a credential. The redirect is not followed.
 fn send(address: SocketAddr, method: &str, target: &str) -> (u16, Option<String>) {
     let request = format!("{method} {target} HTTP/1.1\r\nhost: other.example\r\nconnection: close\r\n\r\n");
-    let answer = raw(&address.to_string(), request.as_bytes());
-    let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
-    let location = answer.lines().find_map(|line| line.strip_prefix("location: "));
+    let response = send_raw(&address.to_string(), request.as_bytes());
+    let status = response.split(' ').nth(1).and_then(|status| status.parse().ok());
+    let location = response.lines().find_map(|line| line.strip_prefix("location: "));
     (status.expect("a status line"), location.map(str::to_owned))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_method_is_redirected_with_its_path_and_query_unchanged() {
-    let dev = Dev::start().await;
+async fn redirect_preserves_path_and_query_for_every_method() {
+    let dev = DevNode::start().await;
     let address = dev.node.addresses().http;
     for rest in [
         "/config",
@@ -44,7 +44,7 @@ async fn every_method_is_redirected_with_its_path_and_query_unchanged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn other_paths_and_ports_are_not_redirected() {
-    let dev = Dev::start().await;
+    let dev = DevNode::start().await;
     let addresses = dev.node.addresses();
     for target in [
         "/api",
@@ -59,11 +59,11 @@ async fn other_paths_and_ports_are_not_redirected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn client_that_follows_redirects_reaches_every_route() {
-    let dev = Dev::start().await;
-    dev.namespace("/shop", json!({"inherit": true})).await;
+async fn client_following_redirects_reaches_every_route() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/shop", json!({"inherit": true})).await;
     let url = |path: &str| format!("http://{}{path}", dev.node.addresses().http);
-    let call = |method, path: &str| Call::new(method, url(path), Some(&dev.key));
+    let call = |method, path: &str| HttpRequest::new(method, url(path), Some(&dev.key));
     let rate = "/api/config/shop/rate";
     call(Method::PUT, rate).json(500).await.assert_status(200);
     call(Method::PUT, rate).json(1000).await.assert_status(200);
@@ -72,11 +72,11 @@ async fn client_that_follows_redirects_reaches_every_route() {
     requested.assert_status(202);
     assert_eq!(requested.json()["value"], 500);
     assert_eq!(call(Method::GET, rate).await.json()["value"], 1000);
-    assert_eq!(call(Method::GET, "/api/config/shop").await.of_items("key"), ["rate"]);
+    assert_eq!(call(Method::GET, "/api/config/shop").await.item_fields("key"), ["rate"]);
     call(Method::DELETE, rate).await.assert_status(200);
     let audit = call(Method::GET, "/api/admin/audit/shop?action=config.unreviewed").await;
-    assert_eq!(audit.of_items("id").len(), 3);
+    assert_eq!(audit.item_fields("id").len(), 3);
     call(Method::GET, "/api/admin/status").await.assert_status(200);
-    let anonymous = Call::new(Method::GET, url("/api/admin/status"), None).await;
+    let anonymous = HttpRequest::new(Method::GET, url("/api/admin/status"), None).await;
     anonymous.assert_status(401);
 }

@@ -8,25 +8,25 @@ use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Api;
-use crate::identity::Tokens;
-use crate::membership::{Writer, assert_reads, post, status};
+use crate::http::ApiClient;
+use crate::identity::TokenIssuer;
+use crate::membership::{BackgroundWriter, assert_reads, post, status};
 use crate::metrics::metric;
-use crate::process::PROGRAM;
+use crate::process::NODE_BINARY;
 use crate::released::released_node;
-use crate::status::{initialised, running};
+use crate::status::{bootstrap_with_admin_key, start_admin_cluster};
 use crate::wait::eventually;
 
 /// Where the program of the next version is.
-const NEXT: &str = "CONFMAN_NEXT_PROGRAM";
-const WINDOW: &str = "CONFMAN_ROLLBACK_WINDOW_SECONDS";
+const NEXT_BINARY_ENV_VAR: &str = "CONFMAN_NEXT_PROGRAM";
+const ROLLBACK_WINDOW_ENV_VAR: &str = "CONFMAN_ROLLBACK_WINDOW_SECONDS";
 /// How often a node has applied the command that only the next version knows.
-const NEW_COMMANDS: &str = "confman_apply_duration_seconds_count{command=\"next-put-entry\"}";
-const COMPARISONS: &str = "confman_apply_duration_seconds_count{command=\"compare-replicas\"}";
+const NEW_COMMANDS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"next-put-entry\"}";
+const COMPARISONS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"compare-replicas\"}";
 
 /// Stops one node after the other and starts it as `program`.
-async fn roll(cluster: &mut Cluster, program: &Path, rollback_window: &str) {
-    cluster.run_from_now_on(program, WINDOW, rollback_window);
+async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: &str) {
+    cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, rollback_window);
     for node in 0..3 {
         assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
         cluster.start_node(node);
@@ -35,7 +35,7 @@ async fn roll(cluster: &mut Cluster, program: &Path, rollback_window: &str) {
 }
 
 /// Waits until every member answers, with a program that supports `supported`, in a cluster of version `version`.
-async fn expect_versions(cluster: &Cluster, version: u16, supported: u16) {
+async fn wait_for_versions(cluster: &Cluster, version: u16, supported: u16) {
     eventually("the versions are as expected", async || {
         let status = status(cluster, 0).await;
         let reports = status.members.iter().map(|member| member.report.as_ref());
@@ -51,18 +51,18 @@ async fn expect_versions(cluster: &Cluster, version: u16, supported: u16) {
 }
 
 /// Waits until `node` has ended by itself, and returns what it has said since `from`.
-async fn refusal(cluster: &mut Cluster, node: u8, from: usize) -> String {
-    let ended = cluster.process(node).end().await;
-    assert!(!ended.success());
+async fn wait_for_failure_log(cluster: &mut Cluster, node: u8, from: usize) -> String {
+    let exit_status = cluster.process(node).wait_exit().await;
+    assert!(!exit_status.success());
     cluster.log(node).split_off(from)
 }
 
 /// Waits until every node has applied three more replica comparisons: one starts a hash, one ends it, one confirms it.
-async fn expect_replicas_to_agree(cluster: &Cluster) {
+async fn assert_no_divergence(cluster: &Cluster) {
     for node in 0..3 {
-        let before = metric(cluster, node, COMPARISONS).await.unwrap_or(0);
+        let before = metric(cluster, node, COMPARISONS_METRIC).await.unwrap_or(0);
         eventually("replicas are compared", async || {
-            let count = metric(cluster, node, COMPARISONS).await?;
+            let count = metric(cluster, node, COMPARISONS_METRIC).await?;
             (count >= before + 3).then_some(()).ok_or(format!("{count} times"))
         })
         .await;
@@ -76,28 +76,28 @@ async fn expect_replicas_to_agree(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence_alarm() {
+async fn the_release_upgrades_and_rolls_back_without_divergence() {
     let (released, release) = released_node();
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
     let mut cluster = Cluster::prepare(settings);
-    cluster.run_from_now_on(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
+    cluster.set_binary_and_env(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
     (0..3).for_each(|node| cluster.start_node(node));
-    let mut cluster = initialised(cluster).await;
-    let writer = Writer::start(&cluster);
+    let mut cluster = bootstrap_with_admin_key(cluster).await;
+    let writer = BackgroundWriter::start(&cluster);
 
-    let this = (Path::new(PROGRAM), env!("CARGO_PKG_VERSION"));
-    for (program, version) in [this, (released.as_path(), release.version)] {
-        cluster.run_from_now_on(program, WINDOW, "3600");
+    let current = (Path::new(NODE_BINARY), env!("CARGO_PKG_VERSION"));
+    for (binary, version) in [current, (released.as_path(), release.version)] {
+        cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, "3600");
         for node in 0..3 {
             assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
             // The first node joins empty, from a snapshot that the other version wrote.
             if node == 0 {
-                std::fs::remove_dir_all(cluster.data_folder(node)).expect("the folder was there");
+                std::fs::remove_dir_all(cluster.data_dir(node)).expect("the folder was there");
             }
             cluster.start_node(node);
             cluster.wait_ready(node).await;
             assert_eq!(cluster.status(node).await.expect("a status").version, version);
-            expect_replicas_to_agree(&cluster).await;
+            assert_no_divergence(&cluster).await;
         }
     }
     let written = writer.stop().await;
@@ -107,7 +107,7 @@ async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence
     }
 }
 
-async fn decide(by: &Api, request: &Value, action: &str) {
+async fn decide(by: &ApiClient, request: &Value, action: &str) {
     let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an ID"));
     by.post(&path, json!({"digest": request["digest"]}))
         .await
@@ -115,26 +115,26 @@ async fn decide(by: &Api, request: &Value, action: &str) {
 }
 
 /// Release 0.1.0 could not apply a change set, an undo or a schedule, so none is accepted while a rollback is possible.
-async fn expect_version_two_to_be_refused(requester: &Api, change_set: &Value) {
+async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) {
     let with = |field: &str, value: &str| json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
     for request in [
         change_set,
         &with("undoWindow", "1h"),
         &with("publishAt", "2100-01-01T00:00:00Z"),
     ] {
-        let refused = requester.post("/publish-requests", request).await;
-        refused.assert_status(409);
-        assert!(refused.text.contains("cluster version"), "{}", refused.text);
+        let rejected = requester.post("/publish-requests", request).await;
+        rejected.assert_status(409);
+        assert!(rejected.text.contains("cluster version"), "{}", rejected.text);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_version_is_raised() {
+async fn the_release_accepts_change_sets_after_version_raise() {
     let (released, release) = released_node();
-    let tokens = Tokens::new();
+    let tokens = TokenIssuer::new();
     let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes().early_snapshots());
-    cluster.run_from_now_on(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
+    cluster.set_binary_and_env(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
     (0..3).for_each(|node| cluster.start_node(node));
     let admins = ["user:corp/ada", "user:corp/bob", "key:reader"];
     let admins = admins.map(|subject| Principal::parse(subject).expect("a subject"));
@@ -147,33 +147,33 @@ async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_versi
     let governance = json!({"inherit": true, "workflow": {"requireApproval": true, "minApprovers": 1}});
     let declared = ada.put("/namespaces/db", json!({"governance": governance})).await;
     declared.assert_status(200);
-    let writer = Writer::start(&cluster);
+    let writer = BackgroundWriter::start(&cluster);
     let set =
         json!({"namespace": "/db", "changes": [{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432}]});
 
-    roll(&mut cluster, Path::new(PROGRAM), "3600").await;
-    expect_versions(&cluster, release.cluster_version, SUPPORTED).await;
+    rolling_restart(&mut cluster, Path::new(NODE_BINARY), "3600").await;
+    wait_for_versions(&cluster, release.cluster_version, SUPPORTED).await;
     if release.cluster_version == 1 {
-        expect_version_two_to_be_refused(&ada, &set).await;
+        assert_version_two_rejected(&ada, &set).await;
     } else {
         // After a rollback, the release undoes a change set that this build published.
         let mut undoable = set.clone();
         undoable["undoWindow"] = json!("1h");
         let opened = ada.post("/publish-requests", &undoable).await.json();
         decide(&bob, &opened, "approve").await;
-        roll(&mut cluster, &released, "3600").await;
+        rolling_restart(&mut cluster, &released, "3600").await;
         decide(&ada, &opened, "undo").await;
         ada.get("/config/db/host?consistency=linearizable")
             .await
             .assert_status(404);
     }
 
-    roll(&mut cluster, Path::new(PROGRAM), "0").await;
-    expect_versions(&cluster, SUPPORTED, SUPPORTED).await;
+    rolling_restart(&mut cluster, Path::new(NODE_BINARY), "0").await;
+    wait_for_versions(&cluster, SUPPORTED, SUPPORTED).await;
     let opened = ada.post("/publish-requests", &set).await;
     opened.assert_status(201);
     decide(&bob, &opened.json(), "approve").await;
-    expect_replicas_to_agree(&cluster).await;
+    assert_no_divergence(&cluster).await;
 
     let written = writer.stop().await;
     assert!(written > 50, "only {written} writes");
@@ -181,58 +181,61 @@ async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_versi
         assert_reads(&cluster, node, written).await;
         for (key, value) in [("host", json!("db-1")), ("port", json!(5432))] {
             let path = format!("/config/db/{key}?consistency=linearizable");
-            let answer = cluster.api(node).get(&path).await;
-            assert_eq!(answer.json()["value"], value, "{key} on node {node}");
+            let response = cluster.api(node).get(&path).await;
+            assert_eq!(response.json()["value"], value, "{key} on node {node}");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the program of the next version, which `make upgrades` builds"]
-async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_raised() {
-    let next = PathBuf::from(std::env::var_os(NEXT).expect("CONFMAN_NEXT_PROGRAM says where the next version is"));
-    let this = Path::new(PROGRAM);
+async fn upgrade_can_roll_back_until_version_is_raised() {
+    let next = PathBuf::from(
+        std::env::var_os(NEXT_BINARY_ENV_VAR).expect("CONFMAN_NEXT_PROGRAM says where the next version is"),
+    );
+    let current = Path::new(NODE_BINARY);
     // Replicas that differ would stop.
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
-    let writer = Writer::start(&cluster);
+    let mut cluster = start_admin_cluster(settings.with_env("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
+    let writer = BackgroundWriter::start(&cluster);
 
-    roll(&mut cluster, &next, "3600").await;
-    expect_versions(&cluster, SUPPORTED, SUPPORTED + 1).await;
-    roll(&mut cluster, this, "3600").await;
-    expect_versions(&cluster, SUPPORTED, SUPPORTED).await;
-    roll(&mut cluster, &next, "0").await;
+    rolling_restart(&mut cluster, &next, "3600").await;
+    wait_for_versions(&cluster, SUPPORTED, SUPPORTED + 1).await;
+    rolling_restart(&mut cluster, current, "3600").await;
+    wait_for_versions(&cluster, SUPPORTED, SUPPORTED).await;
+    rolling_restart(&mut cluster, &next, "0").await;
     eventually("what is new is used everywhere", async || {
         for node in 0..3 {
-            metric(&cluster, node, NEW_COMMANDS).await?;
+            metric(&cluster, node, NEW_COMMANDS_METRIC).await?;
         }
         Ok::<_, String>(())
     })
     .await;
-    expect_versions(&cluster, SUPPORTED + 1, SUPPORTED + 1).await;
+    wait_for_versions(&cluster, SUPPORTED + 1, SUPPORTED + 1).await;
 
     assert!(cluster.process(2).stop("-TERM").await.success());
-    cluster.run_from_now_on(this, WINDOW, "0");
-    let said = cluster.log(2).len();
+    cluster.set_binary_and_env(current, ROLLBACK_WINDOW_ENV_VAR, "0");
+    let log_offset = cluster.log(2).len();
     cluster.start_node(2);
-    let refused = refusal(&mut cluster, 2, said).await;
-    assert!(refused.contains("members cannot be downgraded"), "{refused}");
+    let rejected = wait_for_failure_log(&mut cluster, 2, log_offset).await;
+    assert!(rejected.contains("members cannot be downgraded"), "{rejected}");
     assert!(
-        refused.contains("Run the same Confman version as the other members"),
-        "it says what to do: {refused}"
+        rejected.contains("Run the same Confman version as the other members"),
+        "it says what to do: {rejected}"
     );
     std::fs::remove_dir_all(cluster.path("data-2")).expect("the folder was there");
     cluster.start_node(2);
     let body = json!({"add": cluster.peer_address(2)});
     eventually("an old program is refused as a new member too", async || {
-        let answer = post(&cluster, 0, "/admin/membership", &body).await;
-        let is_refused = answer.status == 409 && answer.text.contains(&format!("supports cluster version {SUPPORTED}"));
-        is_refused.then_some(()).ok_or(answer.text)
+        let response = post(&cluster, 0, "/admin/membership", &body).await;
+        let is_rejected =
+            response.status == 409 && response.text.contains(&format!("supports cluster version {SUPPORTED}"));
+        is_rejected.then_some(()).ok_or(response.text)
     })
     .await;
 
     cluster.kill(2);
-    cluster.run_from_now_on(&next, WINDOW, "0");
+    cluster.set_binary_and_env(&next, ROLLBACK_WINDOW_ENV_VAR, "0");
     cluster.start_node(2);
     cluster.wait_ready(2).await;
     let written = writer.stop().await;

@@ -4,11 +4,11 @@ use confman_core::access::Role;
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Api};
+use crate::http::{ApiClient, HttpResponse};
 use crate::workflow::APPS;
 
 /// `/apps`, `/apps/web` and `/apps-other`, where the reader key writes directly; and the API with that key.
-async fn site() -> (Cluster, Api) {
+async fn setup() -> (Cluster, ApiClient) {
     let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
 
     let roles = [(Role::Publisher, "key:reader")];
@@ -20,9 +20,9 @@ async fn site() -> (Cluster, Api) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_body_is_decoded_by_its_byte_order_mark_or_charset() {
-    let (_cluster, api) = site().await;
-    let put = async |media_type, body: &[u8]| api.call(Method::PUT, "/config/apps/v").body(media_type, body).await;
+async fn body_is_decoded_by_bom_or_charset() {
+    let (_cluster, api) = setup().await;
+    let put = async |media_type, body: &[u8]| api.request(Method::PUT, "/config/apps/v").body(media_type, body).await;
     for (media_type, body, expected) in [
         (
             "application/json",
@@ -48,9 +48,9 @@ async fn a_body_is_decoded_by_its_byte_order_mark_or_charset() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_value_has_four_representations_and_one_digest() {
-    let (_cluster, api) = site().await;
-    let call = api.call(Method::PUT, "/config/apps/limits");
+async fn value_representations_share_one_digest() {
+    let (_cluster, api) = setup().await;
+    let call = api.request(Method::PUT, "/config/apps/limits");
     let written = call.body("application/json", r#"{"b": 1.0, "a": [true, null]}"#).await;
     written.assert_status(200);
     let etag = written.header("etag").to_owned();
@@ -83,7 +83,7 @@ async fn a_value_has_four_representations_and_one_digest() {
     );
     assert_eq!(text.header("content-type"), "text/plain; charset=utf-8");
 
-    let head = api.call(Method::HEAD, "/config/apps/limits").await;
+    let head = api.request(Method::HEAD, "/config/apps/limits").await;
     assert_eq!(
         (head.status, head.text.as_str(), head.header("etag")),
         (200, "", etag.as_str())
@@ -100,10 +100,10 @@ async fn a_value_has_four_representations_and_one_digest() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn binary_values_come_back_as_they_went() {
-    let (_cluster, api) = site().await;
+async fn binary_values_round_trip() {
+    let (_cluster, api) = setup().await;
     let bytes = [0, 159, 146, 150, 255];
-    let call = api.call(Method::PUT, "/config/apps/blob");
+    let call = api.request(Method::PUT, "/config/apps/blob");
     call.body("application/octet-stream", bytes).await.assert_status(200);
     assert_eq!(api.get("/config/apps/blob").await.json()["value"], "AJ+Slv8=");
     let text = api.get("/config/apps/blob").header("accept", "text/plain").await;
@@ -111,8 +111,8 @@ async fn binary_values_come_back_as_they_went() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_conditional_write_loses_no_update_and_an_equal_one_makes_no_version() {
-    let (_cluster, api) = site().await;
+async fn conditional_write_detects_conflicts_and_skips_no_ops() {
+    let (_cluster, api) = setup().await;
     let first = api.put_text("/config/apps/colour", "blue").await;
     let etag = first.header("etag").to_owned();
     let equal = api.put_text("/config/apps/colour", "blue").await;
@@ -141,13 +141,13 @@ async fn a_conditional_write_loses_no_update_and_an_equal_one_makes_no_version()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn listings_are_paged_filtered_and_bound_to_their_query() {
-    let (_cluster, api) = site().await;
+async fn listings_paginate_filter_and_bind_cursors_to_query() {
+    let (_cluster, api) = setup().await;
     for key in ["/apps/a-1", "/apps/a-2", "/apps/b-1", "/apps/web/port", "/apps-other/x"] {
         api.put_text(&format!("/config{key}"), "v").await.assert_status(200);
     }
-    let keys = |answer: &Answer| {
-        let json = answer.json();
+    let keys = |response: &HttpResponse| {
+        let json = response.json();
         let items = json["items"].as_array().expect("items").clone();
         let name = |item: &serde_json::Value| item["key"].as_str().expect("a key").to_owned();
         (
@@ -189,8 +189,8 @@ async fn listings_are_paged_filtered_and_bound_to_their_query() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_page_over_several_namespaces_is_bounded_in_bytes() {
-    let (_cluster, api) = site().await;
+async fn recursive_page_is_bounded_in_bytes() {
+    let (_cluster, api) = setup().await;
     let value = vec![b'v'; 1_000_000];
     let keys = [
         "/apps/a",
@@ -221,8 +221,8 @@ async fn a_page_over_several_namespaces_is_bounded_in_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_may_not_read_learns_nothing_and_waits_for_nothing() {
-    let (cluster, api) = site().await;
+async fn unauthorized_caller_gets_immediate_not_found() {
+    let (cluster, api) = setup().await;
     api.put_text("/config/apps/colour", "blue").await.assert_status(200);
     let queries = [
         // Wrong for a namespace, wrong for a key: which of them a path names is not told.
@@ -238,8 +238,8 @@ async fn whoever_may_not_read_learns_nothing_and_waits_for_nothing() {
     ];
     let stranger = api.with_key(&cluster.stranger_key);
     for query in queries {
-        let answer = stranger.get(query).await;
-        assert_eq!(answer.problem().status, 404, "{query}");
+        let response = stranger.get(query).await;
+        assert_eq!(response.problem().status, 404, "{query}");
     }
     let written = stranger.put_text("/config/apps/colour", "green").await;
     assert_eq!(written.problem().status, 404);

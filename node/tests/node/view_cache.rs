@@ -8,8 +8,8 @@ use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Api};
-use crate::identity::{Tokens, cluster_of};
+use crate::http::{ApiClient, HttpResponse};
+use crate::identity::{TokenIssuer, cluster_with_settings};
 use crate::metrics::metric;
 use crate::wait::eventually;
 
@@ -18,11 +18,11 @@ const VIEW: &str = "/effective/a/b/c";
 const KEYS: [&str; 3] = ["X", "Y", "Z"];
 
 /// Changes one thing at random. It may be refused, by `final`, by deprecation or because the key is missing.
-async fn change(ada: &Api, bob: &Api, random: &mut TestRng) {
+async fn apply_random_change(ada: &ApiClient, bob: &ApiClient, random: &mut TestRng) {
     let mut pick = |among: usize| random.next_u32() as usize % among;
     let (namespace, key) = (NAMESPACES[pick(4)], KEYS[pick(3)]);
     let path = format!("/config{namespace}/{key}");
-    let answer = match pick(8) {
+    let response = match pick(8) {
         0..4 => ada.put(&path, pick(1000)).await,
         4 => ada.delete(&path).await,
         5 => ada.patch(&format!("{path}:meta"), json!({"final": pick(2) == 0})).await,
@@ -35,11 +35,15 @@ async fn change(ada: &Api, bob: &Api, random: &mut TestRng) {
                 .await
         }
     };
-    assert!([200, 202, 404, 409, 422].contains(&answer.status), "{}", answer.text);
-    if answer.status == 202 {
+    assert!(
+        [200, 202, 404, 409, 422].contains(&response.status),
+        "{}",
+        response.text
+    );
+    if response.status == 202 {
         let request = format!(
             "/publish-requests/{}",
-            answer.json()["requestId"].as_str().expect("an ID")
+            response.json()["requestId"].as_str().expect("an ID")
         );
         let digest = bob.get(&format!("{request}?consistency=linearizable")).await.json()["digest"].clone();
         bob.post(&format!("{request}/approve"), json!({"digest": digest}))
@@ -49,7 +53,7 @@ async fn change(ada: &Api, bob: &Api, random: &mut TestRng) {
 }
 
 /// Reads each form twice, so that the second comes from the cache, and the next check finds it there.
-async fn check(ada: &Api, stranger: &Api) {
+async fn assert_view_matches_keys(ada: &ApiClient, stranger: &ApiClient) {
     let (mut items, mut properties) = (Vec::new(), String::new());
     for key in KEYS {
         let found = ada.get(&format!("{VIEW}/{key}?consistency=linearizable")).await;
@@ -69,8 +73,8 @@ async fn check(ada: &Api, stranger: &Api) {
     assert_eq!(stranger.get(VIEW).await.status, may_read);
 }
 
-async fn start(tokens: &Tokens, settings: Settings) -> Cluster {
-    let cluster = cluster_of(tokens, settings.direct_writes()).await;
+async fn start(tokens: &TokenIssuer, settings: Settings) -> Cluster {
+    let cluster = cluster_with_settings(tokens, settings.direct_writes()).await;
     for namespace in NAMESPACES {
         let created = tokens
             .api(&cluster, "ada")
@@ -81,19 +85,19 @@ async fn start(tokens: &Tokens, settings: Settings) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cached_equals_uncached_after_any_change_and_after_a_snapshot() {
-    let tokens = Tokens::new();
+async fn cached_view_is_current_after_changes_and_snapshot() {
+    let tokens = TokenIssuer::new();
     let mut cluster = start(&tokens, Settings::nodes(3).early_snapshots()).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_of(&cluster, leader, name));
+    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, leader, name));
     let (reader, stranger) = (
-        tokens.api_of(&cluster, follower, "ada"),
+        tokens.api_for_node(&cluster, follower, "ada"),
         cluster.api(follower).with_key(&cluster.stranger_key),
     );
     let mut random = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     for _ in 0..60 {
-        change(&ada, &bob, &mut random).await;
-        check(&reader, &stranger).await;
+        apply_random_change(&ada, &bob, &mut random).await;
+        assert_view_matches_keys(&reader, &stranger).await;
     }
 
     // Stopped rather than killed, so that it keeps its cache.
@@ -112,31 +116,31 @@ async fn cached_equals_uncached_after_any_change_and_after_a_snapshot() {
     cluster.process(follower).signal("-CONT");
     reader
         .get(&format!("{VIEW}?consistency=linearizable"))
-        .until(200, "1234")
+        .retry_until(200, "1234")
         .await;
-    check(&reader, &stranger).await;
+    assert_view_matches_keys(&reader, &stranger).await;
     cluster.wait_logged(follower, "receiving a snapshot").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_view_is_compressed_on_request_and_keeps_its_tag_through_unrelated_writes() {
-    let tokens = Tokens::new();
+async fn view_supports_gzip_and_etag_ignores_unrelated_writes() {
+    let tokens = TokenIssuer::new();
     let cluster = start(&tokens, Settings::nodes(1)).await;
     let ada = tokens.api(&cluster, "ada");
     ada.put("/config/a/X", "x".repeat(5000)).await.assert_status(200);
-    let plain: Answer = ada.get(VIEW).await;
+    let plain: HttpResponse = ada.get(VIEW).await;
     let url = format!("http://{}/api/v1{VIEW}", cluster.http_address(0));
-    let request = crate::http::endless()
+    let request = crate::http::streaming_client()
         .get(url)
         .bearer_auth(tokens.token(json!({"sub": "ada"})));
-    let answer = request
+    let response = request
         .header("accept-encoding", "br, gzip")
         .send()
         .await
         .expect("an answer");
-    assert_eq!(answer.headers()["content-encoding"], "gzip");
-    let tag = answer.headers()["etag"].to_str().expect("ASCII").to_owned();
-    let (bytes, mut text) = (answer.bytes().await.expect("a body"), String::new());
+    assert_eq!(response.headers()["content-encoding"], "gzip");
+    let tag = response.headers()["etag"].to_str().expect("ASCII").to_owned();
+    let (bytes, mut text) = (response.bytes().await.expect("a body"), String::new());
     flate2::read::GzDecoder::new(&bytes[..])
         .read_to_string(&mut text)
         .expect("gzip");

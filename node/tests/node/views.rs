@@ -14,16 +14,16 @@ use confman_testing::builders::{key, path};
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Call, typed_client};
-use crate::workflow::{APPS, declare_apps, publish, reader, request_of};
+use crate::http::{HttpRequest, typed_client};
+use crate::workflow::{APPS, declare_apps, expect_request, publish, reader_client};
 
 /// `/apps`, `/apps/web` and `/apps/web/eu` without approval. The reader key publishes in all of them, the stranger key views
 /// the last one only.
-pub(crate) struct Tree {
+pub(crate) struct AppsTree {
     pub(crate) cluster: Cluster,
 }
 
-impl Tree {
+impl AppsTree {
     pub(crate) async fn new() -> Self {
         let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
         cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
@@ -45,12 +45,12 @@ impl Tree {
     }
 
     pub(crate) async fn put(&self, path: &str, json: &str) {
-        let call = self.cluster.api(0).call(Method::PUT, &format!("/config{path}"));
+        let call = self.cluster.api(0).request(Method::PUT, &format!("/config{path}"));
         call.body("application/json", json).await.assert_status(200);
     }
 
     /// As the caller who may read `/apps/web/eu` and nothing else.
-    pub(crate) fn get(&self, path: &str, accept: &str) -> Call {
+    pub(crate) fn get(&self, path: &str, accept: &str) -> HttpRequest {
         let stranger = self.cluster.api(0).with_key(&self.cluster.stranger_key);
         stranger.get(path).header("accept", accept)
     }
@@ -62,8 +62,8 @@ impl Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_sees_what_it_inherits_and_says_where_it_is_from() {
-    let tree = Tree::new().await;
+async fn effective_view_lists_inherited_values_with_origin() {
+    let tree = AppsTree::new().await;
     let page = tree.client().effective(&path("/apps/web/eu"), &Paging::default()).await;
     let items: Vec<_> = page
         .expect("the stranger may view /apps/web/eu")
@@ -104,8 +104,8 @@ async fn a_namespace_sees_what_it_inherits_and_says_where_it_is_from() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_view_comes_in_pages_of_json_or_whole_as_a_file() {
-    let tree = Tree::new().await;
+async fn effective_view_is_paged_json_or_whole_file() {
+    let tree = AppsTree::new().await;
     let first = tree
         .get("/effective/apps/web/eu?limit=3", "application/json")
         .await
@@ -148,8 +148,8 @@ async fn the_view_comes_in_pages_of_json_or_whole_as_a_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_history_is_newest_first_and_tells_what_changed() {
-    let tree = Tree::new().await;
+async fn history_lists_newest_first_and_diffs_versions() {
+    let tree = AppsTree::new().await;
     for rate in ["0.2", "0.21", "0.22"] {
         tree.put("/apps/web/eu/vat", &format!("{{\"rate\": {rate}, \"since\": 2026}}"))
             .await;
@@ -187,8 +187,8 @@ async fn a_history_is_newest_first_and_tells_what_changed() {
     assert_eq!(rest["items"][0]["version"], 1);
 
     let diff = async |from, to| {
-        let answer = client.version_diff(&eu, &vat, (from, to)).await;
-        answer.expect("an answer").expect("a difference")
+        let response = client.version_diff(&eu, &vat, (from, to)).await;
+        response.expect("an answer").expect("a difference")
     };
     let last = diff(None, None).await;
     assert_eq!((last.from, last.to, last.diff.entries.len()), (3, 4, 1));
@@ -210,10 +210,10 @@ async fn a_history_is_newest_first_and_tells_what_changed() {
 }
 
 /// `/apps` with approval, and four requests in it: published, rejected, pending, pending.
-async fn requests(cluster: &Cluster) -> OperatorClient {
+async fn create_requests(cluster: &Cluster) -> OperatorClient {
     declare_apps(cluster).await;
-    let courier = cluster.courier(0);
-    publish(cluster, &courier, "r1", "colour", "{\"a\":1,\"b\":2}").await;
+    let node_client = cluster.operator_client(0);
+    publish(cluster, &node_client, "r1", "colour", "{\"a\":1,\"b\":2}").await;
     for (id, who, json) in [
         ("r2", "ada", "1"),
         ("r3", "bob", "{\"a\":1,\"b\":3}"),
@@ -222,21 +222,21 @@ async fn requests(cluster: &Cluster) -> OperatorClient {
         let submission = cluster
             .stamper
             .submit(id, who, APPS, if id == "r3" { "colour" } else { id }, json);
-        let submitted = courier.submit(&submission).await.expect("editors may submit");
+        let submitted = node_client.submit(&submission).await.expect("editors may submit");
         if id == "r2" {
-            let request = request_of(submitted.outcome);
+            let request = expect_request(submitted.outcome);
             let review = cluster.stamper.review(&request, "cyd", Decision::Reject);
-            courier.review(&review).await.expect("cyd may reject");
+            node_client.review(&review).await.expect("cyd may reject");
         }
     }
-    courier
+    node_client
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_are_listed_newest_first_by_whatever_is_asked() {
+async fn requests_are_filtered_and_listed_newest_first() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
-    requests(&cluster).await;
-    let client = reader(&cluster, 0);
+    create_requests(&cluster).await;
+    let client = reader_client(&cluster, 0);
     let listed = async |filter: RequestFilter| {
         let page = client
             .publish_requests(&filter, &Paging::default())
@@ -308,10 +308,10 @@ async fn requests_are_listed_newest_first_by_whatever_is_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_shows_what_it_changes_who_agreed_and_who_may() {
+async fn request_shows_diff_approvals_and_eligible_approvers() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
-    requests(&cluster).await;
-    let client = reader(&cluster, 0);
+    create_requests(&cluster).await;
+    let client = reader_client(&cluster, 0);
     let review = async |id: &str| {
         let id = RequestId::parse(id).expect("an id");
         let request = client

@@ -8,12 +8,12 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 
 use crate::catch_up::{cluster, write};
 use crate::cluster::Settings;
-use crate::workflow::reader;
+use crate::workflow::reader_client;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
+async fn long_poll_returns_when_key_changes() {
     let cluster = cluster(Settings::nodes(1)).await;
-    let client = reader(&cluster, 0);
+    let client = reader_client(&cluster, 0);
     let (namespace, colour) = (
         NamespacePath::parse("/apps").expect("a path"),
         ConfigKey::parse("colour").expect("a key"),
@@ -33,11 +33,11 @@ async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
     });
     write(&cluster, 0, "other", "y").await;
     let changed = write(&cluster, 0, "colour", "blue").await;
-    let answer = waiting.await.expect("it ends").expect("an answer");
-    assert!(answer.index >= changed, "{answer:?}");
+    let response = waiting.await.expect("it ends").expect("an answer");
+    assert!(response.index >= changed, "{response:?}");
     assert!(
-        matches!(&answer.change, LongPollChange::Found(view) if view.value.get() == "\"blue\""),
-        "{answer:?}"
+        matches!(&response.change, LongPollChange::Found(view) if view.value.get() == "\"blue\""),
+        "{response:?}"
     );
     // What has changed already is answered at once, and a listing waits for any of its keys.
     let at_once = wait(index, long).await.expect("an answer");
@@ -56,7 +56,7 @@ async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
 }
 
 /// Path and query, status, type of problem, field.
-const REFUSED: &[(&str, u16, &str, &str)] = &[
+const INVALID_REQUESTS: &[(&str, u16, &str, &str)] = &[
     ("/watch/apps?from=x", 400, "invalid-parameter", "from"),
     ("/watch/apps?from=-1", 400, "invalid-parameter", "from"),
     ("/watch/apps?types=", 400, "invalid-parameter", "types"),
@@ -89,11 +89,11 @@ const REFUSED: &[(&str, u16, &str, &str)] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_watched_or_waited_for_is_refused_by_name() {
+async fn invalid_watch_and_wait_parameters_are_rejected() {
     let cluster = cluster(Settings::nodes(1)).await;
     write(&cluster, 0, "colour", "blue").await;
     let api = cluster.api(0);
-    for (path, status, kind, field) in REFUSED {
+    for (path, status, kind, field) in INVALID_REQUESTS {
         let problem = api.get(path).await.problem();
         let name = problem.kind().expect("a known type").name();
         assert_eq!(
@@ -114,7 +114,7 @@ async fn what_cannot_be_watched_or_waited_for_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_read_that_names_its_largest_age_is_not_answered_from_an_older_state() {
+async fn max_age_read_is_rejected_on_stale_node() {
     let mut cluster = cluster(Settings::nodes(3)).await;
     let index = write(&cluster, 0, "colour", "blue").await;
     let survivor = cluster.follower().await;
@@ -125,9 +125,9 @@ async fn a_read_that_names_its_largest_age_is_not_answered_from_an_older_state()
     for node in (0..3).filter(|node| *node != survivor) {
         cluster.kill(node);
     }
-    let refused = read("?maxAge=1s").until(503, "").await.problem();
-    assert_eq!(refused.kind(), Some(ProblemType::TooStale), "{refused:?}");
-    assert_eq!(refused.field.as_deref(), Some("maxAge"));
-    assert!(refused.detail.contains("ms old"), "{refused:?}");
+    let rejected = read("?maxAge=1s").retry_until(503, "").await.problem();
+    assert_eq!(rejected.kind(), Some(ProblemType::TooStale), "{rejected:?}");
+    assert_eq!(rejected.field.as_deref(), Some("maxAge"));
+    assert!(rejected.detail.contains("ms old"), "{rejected:?}");
     assert_eq!(read("").await.status, 200, "who sets no bound is answered");
 }

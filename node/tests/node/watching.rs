@@ -17,18 +17,18 @@ use crate::catch_up::{cluster, try_write, write};
 use crate::cluster::{Cluster, Settings};
 use crate::http::typed_client;
 use crate::metrics::wait_metric;
-use crate::streams::{Event, Request, Stream};
+use crate::streams::{Event, EventStream, WatchRequest};
 use crate::workflow::{APPS, declare_apps, publish};
 
 /// Declares `path` once more with these roles, as an object that was made again may.
-async fn declare_again(cluster: &Cluster, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
+async fn redeclare(cluster: &Cluster, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
     let mut body = cluster.stamper.declare(name, path, roles, None);
     body.claim.uid = uuid::Uuid::new_v4().to_string();
-    let declared = cluster.courier_for_all().declare_namespace(&body).await;
+    let declared = cluster.operator_client_for_all().declare_namespace(&body).await;
     declared.expect("root may declare it").position.index
 }
 
-async fn take(stream: &mut Stream, count: usize) -> Vec<Event> {
+async fn take_events(stream: &mut EventStream, count: usize) -> Vec<Event> {
     let mut events = Vec::new();
     while events.len() < count {
         events.push(stream.next().await.expect("the stream goes on"));
@@ -37,20 +37,20 @@ async fn take(stream: &mut Stream, count: usize) -> Vec<Event> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_tells_what_it_was_asked_for_in_log_order() {
+async fn stream_delivers_requested_changes_in_log_order() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
     let all = "/apps?types=values,workflow,governance&values=true";
-    let (mut stream, ready) = Request::new(&cluster, all).open(&cluster).await;
+    let (mut stream, ready) = WatchRequest::new(&cluster, all).open(&cluster).await;
     assert_eq!(
         (ready.name.as_str(), ready.data["index"].to_string()),
         ("ready", ready.id().to_owned())
     );
-    let (mut values, _) = Request::new(&cluster, "/apps").open(&cluster).await;
-    let (_, index) = publish(&cluster, &cluster.courier(0), "request-1", "colour", "\"blue\"").await;
+    let (mut values, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
+    let (_, index) = publish(&cluster, &cluster.operator_client(0), "request-1", "colour", "\"blue\"").await;
 
-    let events = take(&mut stream, 3).await;
-    let told: Vec<_> = events
+    let events = take_events(&mut stream, 3).await;
+    let received: Vec<_> = events
         .iter()
         .map(|event| (event.name.as_str(), event.data["action"].as_str().expect("an action")))
         .collect();
@@ -59,7 +59,7 @@ async fn a_stream_tells_what_it_was_asked_for_in_log_order() {
         ("workflow", "request.approved"),
         ("values", "config.published"),
     ];
-    assert_eq!(told, expected);
+    assert_eq!(received, expected);
     assert_eq!(
         events[0].data["request"],
         json!({"id": "request-1", "state": "PendingReview"})
@@ -88,8 +88,8 @@ async fn a_stream_tells_what_it_was_asked_for_in_log_order() {
     assert_eq!(only.id(), events[2].id(), "without types only values are told");
     assert_eq!(only.data.get("value"), None, "and without the values themselves");
     // Governance too, and a namespace below only where it was asked for.
-    let index = declare_again(&cluster, "web", "/apps/web", &[]).await;
-    let (mut below, _) = Request::new(
+    let index = redeclare(&cluster, "web", "/apps/web", &[]).await;
+    let (mut below, _) = WatchRequest::new(
         &cluster,
         &format!("/apps?types=governance&recursive=true&from={}", index - 1),
     )
@@ -103,7 +103,7 @@ async fn a_stream_tells_what_it_was_asked_for_in_log_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn between_a_listing_and_a_stream_from_its_index_nothing_is_missed() {
+async fn watch_from_listing_index_misses_no_change() {
     let cluster = cluster(Settings::nodes(1)).await;
     let writers = Writers::start(&cluster, [0; 4]);
     for _ in 0..5 {
@@ -120,8 +120,8 @@ async fn between_a_listing_and_a_stream_from_its_index_nothing_is_missed() {
             })
             .collect();
         let path = format!("/apps?from={}", listed.header("confman-index"));
-        let (mut stream, _) = Request::new(&cluster, &path).open(&cluster).await;
-        for event in take(&mut stream, 40).await {
+        let (mut stream, _) = WatchRequest::new(&cluster, &path).open(&cluster).await;
+        for event in take_events(&mut stream, 40).await {
             let key = event.data["key"].as_str().expect("a key").to_owned();
             let version = event.data["version"].as_u64().expect("a number");
             let known = versions.insert(key, version).unwrap_or(0);
@@ -163,7 +163,7 @@ impl Writers {
 }
 
 /// Every change of `/apps` after `index`, as the audit has it.
-async fn audited(cluster: &Cluster, index: u64) -> Vec<String> {
+async fn audited_event_ids(cluster: &Cluster, index: u64) -> Vec<String> {
     let mut found = Vec::new();
     let mut cursor = String::new();
     loop {
@@ -183,31 +183,31 @@ async fn audited(cluster: &Cluster, index: u64) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_change_is_told_once_and_in_order_however_often_the_stream_is_cut() {
+async fn reconnecting_stream_delivers_each_change_once_in_order() {
     let cluster = cluster(Settings::nodes(3)).await;
-    let began = write(&cluster, 0, "first", "x").await;
-    cluster.wait_all_applied(began).await;
+    let start_index = write(&cluster, 0, "first", "x").await;
+    cluster.wait_all_applied(start_index).await;
     let writers = Writers::start(&cluster, [0, 1, 2, 0]);
     // Several readers, each cut at other places: after some events, or in the middle of some bytes.
-    let readers = (0..4_u32).map(|reader| read_with_cuts(&cluster, began, reader));
-    let told = futures::future::join_all(readers).await;
+    let readers = (0..4_u32).map(|reader| read_with_reconnects(&cluster, start_index, reader));
+    let received = futures::future::join_all(readers).await;
     writers.stop().await;
     for node in 0..3 {
         let last = cluster.status(node).await.expect("the status").last_log_index;
         cluster.wait_applied(node, last).await;
     }
-    let audited = audited(&cluster, began).await;
-    for ids in told {
+    let audited = audited_event_ids(&cluster, start_index).await;
+    for ids in received {
         assert_eq!(ids, audited[..ids.len()], "exactly what the audit has, in its order");
     }
 }
 
 /// Reads 400 changes on changing nodes; each connection is dropped after a pseudo-random number of them.
-async fn read_with_cuts(cluster: &Cluster, began: u64, seed: u32) -> Vec<String> {
+async fn read_with_reconnects(cluster: &Cluster, start_index: u64, seed: u32) -> Vec<String> {
     let mut random = u64::from(seed) + 1;
     let mut ids: Vec<String> = Vec::new();
-    let mut request = Request::new(cluster, "/apps");
-    request.last_id = Some(began.to_string());
+    let mut request = WatchRequest::new(cluster, "/apps");
+    request.last_id = Some(start_index.to_string());
     while ids.len() < 400 {
         random = random
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -216,7 +216,7 @@ async fn read_with_cuts(cluster: &Cluster, began: u64, seed: u32) -> Vec<String>
         let count = usize::try_from((random >> 40) % 40).expect("a small number");
         let (mut stream, first) = request.open(cluster).await;
         assert_eq!(first.name, "ready", "{first:?}");
-        for event in take(&mut stream, count).await {
+        for event in take_events(&mut stream, count).await {
             ids.push(event.id().to_owned());
             request.last_id.clone_from(&event.id);
         }
@@ -225,7 +225,7 @@ async fn read_with_cuts(cluster: &Cluster, began: u64, seed: u32) -> Vec<String>
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
+async fn typed_watch_fails_over_when_node_dies() {
     let mut cluster = cluster(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let endpoints = [follower, leader].map(|node| format!("http://{}", cluster.http_address(node)));
@@ -240,19 +240,19 @@ async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
     let first = watch.next().await.expect("it connects");
     assert!(matches!(first, WatchEvent::Ready(_)), "{first:?}");
     write(&cluster, leader, "colour", "before").await;
-    let mut told = vec![change(watch.next().await)];
+    let mut received = vec![changed_value(watch.next().await)];
     cluster.kill(follower);
     write(&cluster, leader, "colour", "between").await;
-    told.push(change(watch.next().await));
+    received.push(changed_value(watch.next().await));
     // A node that is told to stop ends its streams, and says so.
     cluster.start_ready(follower).await;
     write(&cluster, leader, "colour", "after").await;
-    told.push(change(watch.next().await));
-    assert_eq!(told, ["\"before\"", "\"between\"", "\"after\""]);
+    received.push(changed_value(watch.next().await));
+    assert_eq!(received, ["\"before\"", "\"between\"", "\"after\""]);
 }
 
 /// The value of a change.
-fn change(watched: Result<WatchEvent, confman_api::client::ClientError>) -> String {
+fn changed_value(watched: Result<WatchEvent, confman_api::client::ClientError>) -> String {
     match watched.expect("the watch goes on") {
         WatchEvent::Change(_, change) => change.value.expect("a value").get().to_owned(),
         other @ (WatchEvent::Ready(_) | WatchEvent::Reset(_)) => unreachable!("no change: {other:?}"),
@@ -260,11 +260,11 @@ fn change(watched: Result<WatchEvent, confman_api::client::ClientError>) -> Stri
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_position_of_another_log_is_a_reset_and_the_stream_goes_on_from_there() {
+async fn unknown_position_resets_stream_and_continues() {
     let cluster = cluster(Settings::nodes(1)).await;
     let last = write(&cluster, 0, "colour", "blue").await;
-    let mut request = Request::new(&cluster, "/apps");
-    let mut told = Vec::new();
+    let mut request = WatchRequest::new(&cluster, "/apps");
+    let mut reasons = Vec::new();
     for id in [(last + 1_000).to_string(), format!("{last}.7")] {
         request.last_id = Some(id);
         let (mut stream, reset) = request.open(&cluster).await;
@@ -272,26 +272,26 @@ async fn a_position_of_another_log_is_a_reset_and_the_stream_goes_on_from_there(
             (reset.name.as_str(), reset.data["index"].to_string()),
             ("reset", reset.id().to_owned())
         );
-        told.push(reset.data["reason"].as_str().expect("a reason").to_owned());
+        reasons.push(reset.data["reason"].as_str().expect("a reason").to_owned());
         // A listing at that index, and what follows, is everything.
         let index: u64 = reset.id().parse().expect("an index");
         assert!(index >= last, "{index}");
         let next = write(&cluster, 0, "colour", &format!("after {index}")).await;
         assert_eq!(stream.next().await.expect("an event").id(), format!("{next}.0"));
     }
-    assert_eq!(told, ["ahead-of-log", "unknown"]);
+    assert_eq!(reasons, ["ahead-of-log", "unknown"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_ends_when_the_right_to_it_does() {
+async fn stream_closes_when_access_is_revoked() {
     let cluster = cluster(Settings::nodes(1)).await;
-    declare_again(&cluster, "web", "/apps/web", &[]).await;
-    let (mut own, _) = Request::new(&cluster, "/apps").open(&cluster).await;
-    let (mut below, _) = Request::new(&cluster, "/apps/web").open(&cluster).await;
-    declare_again(&cluster, APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
+    redeclare(&cluster, "web", "/apps/web", &[]).await;
+    let (mut own, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
+    let (mut below, _) = WatchRequest::new(&cluster, "/apps/web").open(&cluster).await;
+    redeclare(&cluster, APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
     // A weaker role ends no stream.
     try_write(&cluster, 0, "colour", "x").await.assert_status(403);
-    declare_again(&cluster, APPS, "/apps", &[]).await;
+    redeclare(&cluster, APPS, "/apps", &[]).await;
     for stream in [&mut own, &mut below] {
         stream.assert_closed("access-lost").await;
         assert_eq!(stream.next().await, None, "and then it ends");
@@ -300,21 +300,21 @@ async fn a_stream_ends_when_the_right_to_it_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_is_never_silent_for_long_and_ends_when_its_key_is_withdrawn() {
+async fn stream_sends_heartbeats_and_closes_on_key_removal() {
     let cluster = cluster(Settings::nodes(1)).await;
-    let (mut stream, _) = Request::new(&cluster, "/apps").open(&cluster).await;
+    let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let heartbeat = limits::HEARTBEAT.duration();
-    let silent = stream.heartbeat().await;
+    let silent = stream.wait_heartbeat().await;
     assert!(silent <= heartbeat * 3 && silent >= heartbeat / 2, "{silent:?}");
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");
     stream.assert_closed("unauthorized").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_told_to_stop_ends_its_streams_and_waiting_reads_at_once() {
+async fn shutdown_promptly_ends_streams_and_long_polls() {
     let mut cluster = cluster(Settings::nodes(1)).await;
     let index = write(&cluster, 0, "colour", "blue").await;
-    let (mut stream, _) = Request::new(&cluster, "/apps").open(&cluster).await;
+    let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let path = format!("/config/apps/colour?wait=60s&index={index}");
     let waiting = tokio::spawn(cluster.api(0).get(&path).send());
     wait_metric(&cluster, 0, "confman_watchers", |watchers| watchers == 2).await;
@@ -327,10 +327,10 @@ async fn a_node_that_is_told_to_stop_ends_its_streams_and_waiting_reads_at_once(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_that_takes_its_time_misses_nothing_and_delays_nobody() {
+async fn slow_reader_misses_nothing_and_blocks_nobody() {
     let cluster = cluster(Settings::nodes(1)).await;
-    let (mut slow, ready) = Request::new(&cluster, "/apps?values=true").open(&cluster).await;
-    let began = ready.id().parse().expect("an index");
+    let (mut slow, ready) = WatchRequest::new(&cluster, "/apps?values=true").open(&cluster).await;
+    let start_index = ready.id().parse().expect("an index");
     // Far more than the node remembers for one interest, and than fits between the two.
     let value = "v".repeat(60_000);
     for number in 0..300 {
@@ -342,42 +342,42 @@ async fn a_reader_that_takes_its_time_misses_nothing_and_delays_nobody() {
         )
         .await;
     }
-    let (mut quick, _) = Request::new(&cluster, "/apps").open(&cluster).await;
+    let (mut quick, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let last = write(&cluster, 0, "last", "x").await;
     assert_eq!(quick.next().await.expect("an event").id(), format!("{last}.0"));
-    let told: Vec<_> = take(&mut slow, 301)
+    let received: Vec<_> = take_events(&mut slow, 301)
         .await
         .iter()
         .map(|event| event.id().to_owned())
         .collect();
-    assert_eq!(told, audited(&cluster, began).await);
+    assert_eq!(received, audited_event_ids(&cluster, start_index).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_principal_has_so_many_watches_and_no_more() {
-    const OF_ONE: usize = 300;
-    let cluster = cluster(Settings::nodes(1).with_variable("CONFMAN_MAX_WATCHES", "400")).await;
+async fn watches_are_limited_per_principal() {
+    const MAX_PER_PRINCIPAL: usize = 300;
+    let cluster = cluster(Settings::nodes(1).with_env("CONFMAN_MAX_WATCHES", "400")).await;
     let url = format!("http://{}/api/v1/watch/apps", cluster.http_address(0));
     // As many connections as it takes: one carries only so many streams.
-    let connections = OF_ONE.div_ceil(limits::STREAMS.value);
-    let clients: Vec<_> = (0..connections).map(|_| crate::http::multiplexed()).collect();
+    let connections = MAX_PER_PRINCIPAL.div_ceil(limits::STREAMS.value);
+    let clients: Vec<_> = (0..connections).map(|_| crate::http::http2_client()).collect();
     let mut open = Vec::new();
-    for client in clients.iter().cycle().take(OF_ONE) {
-        let answer = client
+    for client in clients.iter().cycle().take(MAX_PER_PRINCIPAL) {
+        let response = client
             .get(&url)
             .header("x-api-key", &cluster.reader_key)
             .send()
             .await
             .expect("an answer");
-        assert_eq!(answer.status().as_u16(), 200);
-        open.push(answer);
+        assert_eq!(response.status().as_u16(), 200);
+        open.push(response);
     }
-    let refused = cluster.api(0).get("/watch/apps").await;
-    assert!(!refused.header("retry-after").is_empty());
-    let refused = refused.problem();
+    let rejected = cluster.api(0).get("/watch/apps").await;
+    assert!(!rejected.header("retry-after").is_empty());
+    let rejected = rejected.problem();
     assert_eq!(
-        (refused.status, refused.limit),
-        (429, Some(format!("{OF_ONE} watches")))
+        (rejected.status, rejected.limit),
+        (429, Some(format!("{MAX_PER_PRINCIPAL} watches")))
     );
     // Others read and write as ever, and so does the same caller.
     let index = write(&cluster, 0, "colour", "blue").await;

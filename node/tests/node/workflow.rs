@@ -30,31 +30,31 @@ pub(crate) async fn declare_apps(cluster: &Cluster) {
 /// Submits by ada and approves by bob; gives the published request and its log index.
 pub(crate) async fn publish(
     cluster: &Cluster,
-    courier: &OperatorClient,
+    node_client: &OperatorClient,
     id: &str,
     key: &str,
     json: &str,
 ) -> (PublishRequest, u64) {
-    let submitted = courier
+    let submitted = node_client
         .submit(&cluster.stamper.submit(id, "ada", APPS, key, json))
         .await;
-    let request = request_of(submitted.expect("ada may submit").outcome);
+    let request = expect_request(submitted.expect("ada may submit").outcome);
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
-    let approved = courier.review(&review).await.expect("bob may approve");
+    let approved = node_client.review(&review).await.expect("bob may approve");
     let index = approved.position.index;
-    let request = request_of(approved.outcome);
+    let request = expect_request(approved.outcome);
     assert_eq!(request.state, RequestState::Published);
     (request, index)
 }
 
-pub(crate) fn request_of(outcome: Outcome) -> PublishRequest {
+pub(crate) fn expect_request(outcome: Outcome) -> PublishRequest {
     let Outcome::Request(request) = outcome else {
         unreachable!("commands about requests answer the request, not {outcome:?}")
     };
     *request
 }
 
-pub(crate) fn reader(cluster: &Cluster, index: u8) -> Client {
+pub(crate) fn reader_client(cluster: &Cluster, index: u8) -> Client {
     let url = format!("http://{}", cluster.http_address(index));
     typed_client(&[url], &cluster.reader_key, std::time::Duration::from_secs(30))
 }
@@ -64,7 +64,7 @@ pub(crate) async fn read_value(cluster: &Cluster, index: u8, key: &str, consiste
     let namespace = NamespacePath::parse("/apps").expect("a valid path");
     let key = ConfigKey::parse(key).expect("a valid key");
     let consistency = Consistency::parse(consistency).expect("a consistency");
-    let client = reader(cluster, index).with_consistency(consistency);
+    let client = reader_client(cluster, index).with_consistency(consistency);
     let value = client.value(&namespace, &key).await;
     value
         .expect("the read succeeds")
@@ -72,23 +72,26 @@ pub(crate) async fn read_value(cluster: &Cluster, index: u8, key: &str, consiste
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_submitted_approved_and_read_from_every_node() {
+async fn approved_request_is_readable_on_every_node() {
     let cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
     let leader = cluster.leader().await;
     let followers: Vec<u8> = (0..3).filter(|index| *index != leader).collect();
 
     // Every write goes to a follower, which forwards it.
-    let courier = cluster.courier(followers[0]);
+    let node_client = cluster.operator_client(followers[0]);
     let submission = cluster.stamper.submit("request-1", "ada", APPS, "rate-limit", "1000");
-    let submitted = courier.submit(&submission).await.expect("ada may submit");
-    let request = request_of(submitted.outcome.clone());
+    let submitted = node_client.submit(&submission).await.expect("ada may submit");
+    let request = expect_request(submitted.outcome.clone());
     assert_eq!(request.state, RequestState::PendingReview);
-    let again = courier.submit(&submission).await.expect("a repeat is the same request");
-    assert_eq!(request_of(again.outcome), request);
+    let again = node_client
+        .submit(&submission)
+        .await
+        .expect("a repeat is the same request");
+    assert_eq!(expect_request(again.outcome), request);
 
     let own = cluster.stamper.review(&request, "ada", Decision::Approve);
-    match courier.review(&own).await {
+    match node_client.review(&own).await {
         Err(ClientError::Refused(Rejection::SelfApproval { .. }, problem)) => assert_eq!(problem.status, 403),
         other => unreachable!("nobody approves their own change: {other:?}"),
     }
@@ -96,11 +99,11 @@ async fn a_request_is_submitted_approved_and_read_from_every_node() {
 
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
     let approved = cluster
-        .courier(followers[1])
+        .operator_client(followers[1])
         .review(&review)
         .await
         .expect("bob may approve");
-    let published = request_of(approved.outcome);
+    let published = expect_request(approved.outcome);
     assert_eq!(
         (published.state, published.published_version),
         (RequestState::Published, Some(1))
@@ -115,7 +118,7 @@ async fn a_request_is_submitted_approved_and_read_from_every_node() {
             Some("1000")
         );
     }
-    let listed = courier
+    let listed = node_client
         .publish_requests(RequestState::Published)
         .await
         .expect("the list is served");
@@ -128,33 +131,33 @@ async fn a_request_is_submitted_approved_and_read_from_every_node() {
             name: object.name.clone(),
         }]
     );
-    shown_to_readers(&cluster, followers[0]).await;
+    assert_visible_to_readers(&cluster, followers[0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_list_of_large_requests_comes_in_several_pages() {
+async fn list_of_large_requests_spans_several_pages() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
-    let courier = cluster.courier(0);
+    let node_client = cluster.operator_client(0);
     // More than 4 MiB in all, in the largest values that a request may carry.
     let json = format!("\"{}\"", "v".repeat(128 << 10));
     let ids: Vec<_> = (0..40).map(|number| format!("request-{number:02}")).collect();
     for id in &ids {
-        let submitted = courier
+        let submitted = node_client
             .submit(&cluster.stamper.submit(id, "ada", APPS, id, &json))
             .await;
         submitted.expect("ada may submit");
     }
-    let listed = courier.publish_requests(RequestState::PendingReview).await;
-    let names: Vec<_> = listed
+    let listed = node_client.publish_requests(RequestState::PendingReview).await;
+    let resolver: Vec<_> = listed
         .expect("the list is served")
         .into_iter()
         .map(|request| request.name)
         .collect();
-    assert_eq!(names, ids);
+    assert_eq!(resolver, ids);
 }
 
-async fn shown_to_readers(cluster: &Cluster, index: u8) {
+async fn assert_visible_to_readers(cluster: &Cluster, index: u8) {
     let api = cluster.api(index);
     let path = "/publish-requests/request-1?consistency=linearizable";
     let request = api.get(path).await.json();
@@ -169,12 +172,12 @@ async fn shown_to_readers(cluster: &Cluster, index: u8) {
         "request.approved",
         "config.published",
     ];
-    assert_eq!(audit.of_items("action"), expected);
-    chain_holds(&audit.json()["items"]);
+    assert_eq!(audit.item_fields("action"), expected);
+    assert_hash_chain(&audit.json()["items"]);
 }
 
 /// Every event names the hash of the one before, and its own.
-fn chain_holds(items: &serde_json::Value) {
+fn assert_hash_chain(items: &serde_json::Value) {
     let events: Vec<AuditEvent> = serde_json::from_value(items.clone()).expect("events parse");
     for pair in events.windows(2) {
         assert_eq!(pair[1].previous_hash, pair[0].hash);
@@ -187,7 +190,7 @@ fn chain_holds(items: &serde_json::Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_linearizable_read_on_a_follower_sees_the_last_acknowledged_write() {
+async fn linearizable_follower_read_sees_last_acknowledged_write() {
     let cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     let follower = cluster.follower().await;

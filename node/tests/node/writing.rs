@@ -5,50 +5,50 @@ use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use serde_json::{Value, json};
 
-use crate::http::Api;
+use crate::http::ApiClient;
 
 /// One node in dev mode, and the key with every right.
-pub(crate) struct Dev {
-    pub(crate) folder: tempfile::TempDir,
+pub(crate) struct DevNode {
+    pub(crate) dir: tempfile::TempDir,
     pub(crate) node: Node,
     pub(crate) key: String,
     /// Called with that key.
-    pub(crate) api: Api,
+    pub(crate) api: ApiClient,
 }
 
-impl Dev {
+impl DevNode {
     pub(crate) async fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let key = confman_node::auth::api_keys::generate("test").expect("randomness is there");
-        let started = confman_node::cli::dev::start(folder.path(), 0, &key, Options::default());
+        let started = confman_node::cli::dev::start(dir.path(), 0, &key, Options::default());
         let node = started.await.expect("it starts");
-        let api = Api::anonymous(node.addresses().http).with_key(&key);
-        Self { folder, node, key, api }
+        let api = ApiClient::anonymous(node.addresses().http).with_key(&key);
+        Self { dir, node, key, api }
     }
 
     /// A namespace where the key is publisher through `/`, and changes need approval where `reviewed`.
-    pub(crate) async fn namespace(&self, path: &str, governance: Value) {
+    pub(crate) async fn create_namespace(&self, path: &str, governance: Value) {
         let body = json!({"path": path, "settings": {"governance": governance}});
         self.api.post("/namespaces", body).await.assert_status(201);
     }
 }
 
-fn reviewed() -> Value {
+fn approval_required() -> Value {
     json!({"inherit": true, "workflow": {"requireApproval": true, "minApprovers": 1}})
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_is_written_changed_under_its_tag_and_thrown_away() {
-    let dev = Dev::start().await;
+async fn draft_supports_create_conditional_update_and_delete() {
+    let dev = DevNode::start().await;
     let absent = dev.api.get("/drafts/colour").await;
     assert_eq!(absent.status, 404);
     let written = dev.api.put("/drafts/colour", "blue").await;
     written.assert_status(200);
-    let tag = written.header("etag").to_owned();
+    let etag = written.header("etag").to_owned();
     let read = dev.api.get("/drafts/colour").await;
     assert_eq!(
         (read.json()["value"].as_str(), read.header("etag")),
-        (Some("blue"), tag.as_str())
+        (Some("blue"), etag.as_str())
     );
     assert_eq!(read.json()["contributors"], json!(["key:dev"]));
     let other = "\"sha256:0000000000000000000000000000000000000000000000000000000000000000\"";
@@ -58,7 +58,7 @@ async fn a_draft_is_written_changed_under_its_tag_and_thrown_away() {
         .header("if-match", other)
         .await;
     stale.assert_problem(ProblemType::PreconditionFailed);
-    let fresh = dev.api.put_text("/drafts/colour", "red").header("if-match", tag);
+    let fresh = dev.api.put_text("/drafts/colour", "red").header("if-match", etag);
     assert_eq!(fresh.await.status, 200);
     dev.api.delete("/drafts/colour").await.assert_status(204);
     dev.api.get("/drafts/colour").await.assert_status(404);
@@ -66,14 +66,14 @@ async fn a_draft_is_written_changed_under_its_tag_and_thrown_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_comes_from_the_draft_and_no_machine_decides_it() {
-    let dev = Dev::start().await;
-    dev.namespace("/payments", reviewed()).await;
+async fn request_from_draft_rejects_machine_approval() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/payments", approval_required()).await;
     let direct = dev.api.put("/config/payments/rate", 1).await;
     direct.assert_problem(ProblemType::ApprovalRequired);
     dev.api.put("/drafts/payments/rate", 1000).await;
-    let asked = json!({"namespace": "/payments", "key": "rate", "reason": "launch"});
-    let opened = dev.api.post("/publish-requests", asked).await;
+    let body = json!({"namespace": "/payments", "key": "rate", "reason": "launch"});
+    let opened = dev.api.post("/publish-requests", body).await;
     opened.assert_status(201);
     let request = opened.json();
     assert_eq!(request["state"], "PendingReview");
@@ -93,16 +93,19 @@ async fn a_request_comes_from_the_draft_and_no_machine_decides_it() {
         .post(&format!("{path}/approve"), json!({"digest": request["digest"]}))
         .await;
     approved.assert_status(403);
-    let blind = dev.api.post(&format!("{path}/approve"), json!({})).await;
-    blind.assert_field("digest");
+    let without_digest = dev.api.post(&format!("{path}/approve"), json!({})).await;
+    without_digest.assert_field("digest");
     let withdrawn = dev
         .api
         .post(&format!("{path}/withdraw"), json!({"comment": "too early"}))
         .await;
     assert_eq!(withdrawn.json()["state"], "Withdrawn", "{}", withdrawn.text);
-    let again = json!({"namespace": "/payments", "key": "rate", "resubmits": request["id"]});
-    let again = dev.api.post("/publish-requests", again).await;
-    assert_eq!((again.status, &again.json()["resubmits"]), (201, &request["id"]));
+    let resubmitted = json!({"namespace": "/payments", "key": "rate", "resubmits": request["id"]});
+    let resubmitted = dev.api.post("/publish-requests", resubmitted).await;
+    assert_eq!(
+        (resubmitted.status, &resubmitted.json()["resubmits"]),
+        (201, &request["id"])
+    );
     assert_eq!(
         dev.api.get("/config/payments/rate").await.status,
         404,
@@ -111,20 +114,20 @@ async fn a_request_comes_from_the_draft_and_no_machine_decides_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repeat_with_the_same_key_is_done_once_and_answered_the_same() {
-    let dev = Dev::start().await;
-    dev.namespace("/payments", reviewed()).await;
-    let ask = |reason: &str| {
+async fn repeated_idempotency_key_returns_first_result() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/payments", approval_required()).await;
+    let submit = |reason: &str| {
         let body = json!({"namespace": "/payments", "key": "rate", "text": "1", "reason": reason});
         dev.api
             .post("/publish-requests", body)
             .header("idempotency-key", "\"launch-1\"")
     };
-    let first = ask("launch").await;
+    let first = submit("launch").await;
     first.assert_status(201);
-    let second = ask("launch").await;
+    let second = submit("launch").await;
     assert_eq!(second.json()["id"], first.json()["id"], "no second request");
-    ask("another reason").await.assert_status(409);
+    submit("another reason").await.assert_status(409);
     let bad = dev
         .api
         .put("/drafts/payments/rate", 1)
@@ -133,18 +136,18 @@ async fn a_repeat_with_the_same_key_is_done_once_and_answered_the_same() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_is_made_changed_by_parts_and_deleted_when_it_is_empty() {
-    let dev = Dev::start().await;
-    dev.namespace("/teams", json!({"inherit": true})).await;
+async fn namespace_is_created_updated_and_deleted_when_empty() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/teams", json!({"inherit": true})).await;
     let read = dev.api.get("/namespaces/teams").await;
     assert_eq!(read.json()["path"], "/teams", "{}", read.text);
-    let twice = json!({"path": "/teams", "settings": {"governance": {"inherit": true}}});
-    let refused = dev.api.post("/namespaces", twice).await.problem();
-    assert_eq!(refused.status, 412);
+    let duplicate = json!({"path": "/teams", "settings": {"governance": {"inherit": true}}});
+    let problem = dev.api.post("/namespaces", duplicate).await.problem();
+    assert_eq!(problem.status, 412);
     assert!(
-        refused.detail.starts_with("/teams exists already"),
+        problem.detail.starts_with("/teams exists already"),
         "{}",
-        refused.detail
+        problem.detail
     );
     let tighter = json!({"workflow": {"requireApproval": true, "minApprovers": 2}});
     let changed = dev.api.put("/namespaces/teams:workflow", tighter).await;
@@ -155,10 +158,14 @@ async fn a_namespace_is_made_changed_by_parts_and_deleted_when_it_is_empty() {
     let request = pending.json()["requestId"].as_str().expect("an id").to_owned();
     let request = dev.api.get(&format!("/publish-requests/{request}")).await;
     assert_eq!(request.json()["operation"], "Govern", "{}", request.text);
-    let still = dev.api.get("/namespaces/teams:workflow").await;
-    assert_eq!(still.json()["workflow"]["minApprovers"], 2, "the old rules hold");
-    let full = dev.api.delete("/namespaces/teams").await;
-    assert_eq!(full.problem().kind(), Some(ProblemType::Conflict), "a request is open");
+    let unchanged = dev.api.get("/namespaces/teams:workflow").await;
+    assert_eq!(unchanged.json()["workflow"]["minApprovers"], 2, "the old rules hold");
+    let not_empty = dev.api.delete("/namespaces/teams").await;
+    assert_eq!(
+        not_empty.problem().kind(),
+        Some(ProblemType::Conflict),
+        "a request is open"
+    );
     let id = request.json()["id"].as_str().expect("an id").to_owned();
     dev.api
         .post(&format!("/publish-requests/{id}/withdraw"), json!({}))
@@ -169,16 +176,16 @@ async fn a_namespace_is_made_changed_by_parts_and_deleted_when_it_is_empty() {
         Some(ProblemType::ApprovalRequired),
         "what it asks for would be gone"
     );
-    dev.namespace("/plain", json!({"inherit": true})).await;
+    dev.create_namespace("/plain", json!({"inherit": true})).await;
     dev.api.delete("/namespaces/plain").await.assert_status(204);
     let listed = dev.api.get("/namespaces").await;
-    assert_eq!(listed.of_items("path"), [json!("/"), json!("/teams")]);
+    assert_eq!(listed.item_fields("path"), [json!("/"), json!("/teams")]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_schema_refuses_what_breaks_it_and_lists_every_violation() {
-    let dev = Dev::start().await;
-    dev.namespace("/shop", json!({"inherit": true})).await;
+async fn schema_rejects_invalid_value_and_lists_violations() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/shop", json!({"inherit": true})).await;
     let schema = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "properties": {
@@ -207,9 +214,9 @@ async fn a_schema_refuses_what_breaks_it_and_lists_every_violation() {
     );
     let bound = dev.api.put("/namespaces/shop:schema", binding).await;
     bound.assert_status(200);
-    let refused = dev.api.put("/config/shop/colour", "green").await;
-    refused.assert_problem(ProblemType::ValidationFailed);
-    let violation = &refused.json()["violations"][0];
+    let rejected = dev.api.put("/config/shop/colour", "green").await;
+    rejected.assert_problem(ProblemType::ValidationFailed);
+    let violation = &rejected.json()["violations"][0];
     assert_eq!(
         (&violation["pointer"], &violation["choices"]["red"]),
         (&json!("/colour"), &json!("warm"))
@@ -222,8 +229,8 @@ async fn a_schema_refuses_what_breaks_it_and_lists_every_violation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollback_makes_a_new_version_with_the_old_bytes() {
-    let dev = Dev::start().await;
+async fn rollback_creates_new_version_with_old_value() {
+    let dev = DevNode::start().await;
     for value in ["one", "two"] {
         dev.api.put("/config/word", value).await.assert_status(200);
     }
@@ -236,12 +243,12 @@ async fn a_rollback_makes_a_new_version_with_the_old_bytes() {
     );
     assert_eq!(deleted.json().get("digest"), None, "nothing is there to be named");
     dev.api.get("/config/word").await.assert_status(404);
-    let back = dev
+    let rollback = dev
         .api
         .post("/rollback/word", json!({"toVersion": 1, "comment": "oops"}))
         .await;
-    assert!(matches!(back.status, 200 | 202), "{}", back.text);
-    if back.status == 200 {
+    assert!(matches!(rollback.status, 200 | 202), "{}", rollback.text);
+    if rollback.status == 200 {
         let read = dev.api.get("/config/word").await;
         assert_eq!(
             (&read.json()["value"], &read.json()["version"]),
@@ -253,8 +260,8 @@ async fn a_rollback_makes_a_new_version_with_the_old_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_said_about_a_key_is_patched() {
-    let dev = Dev::start().await;
+async fn patch_updates_key_metadata() {
+    let dev = DevNode::start().await;
     dev.api.put("/config/word", "one").await;
     let patch = json!({"description": "a word", "tags": ["text"], "pins": [1]});
     dev.api.patch("/config/word:meta", patch).await.assert_status(200);
@@ -262,16 +269,16 @@ async fn what_is_said_about_a_key_is_patched() {
     assert_eq!(read.json()["description"], "a word");
     let cleared = dev.api.patch("/config/word:meta", json!({"pins": []})).await;
     assert_eq!(cleared.status, 202, "a pin is cleared by others: {}", cleared.text);
-    dev.namespace("/words", json!({"inherit": true})).await;
-    let of_a_namespace = dev.api.get("/config/words:meta").await;
-    of_a_namespace.assert_problem(ProblemType::NotFound);
+    dev.create_namespace("/words", json!({"inherit": true})).await;
+    let namespace_meta = dev.api.get("/config/words:meta").await;
+    namespace_meta.assert_problem(ProblemType::NotFound);
     let value = dev.api.patch("/config/word", json!({})).await;
     value.assert_problem(ProblemType::InvalidPath);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changes_of_what_is_said_about_a_key_are_all_kept_when_they_come_at_once() {
-    let dev = Dev::start().await;
+async fn concurrent_metadata_patches_are_all_applied() {
+    let dev = DevNode::start().await;
     dev.api.put("/config/word", "one").await;
     for round in 0..10 {
         let (description, tag) = (format!("round {round}"), format!("tag-{round}"));
@@ -281,29 +288,29 @@ async fn changes_of_what_is_said_about_a_key_are_all_kept_when_they_come_at_once
             patch(json!({"tags": [tag]}))
         );
         assert_eq!((described.status, tagged.status), (200, 200), "{}", described.text);
-        let said = dev.api.get("/config/word:meta").await.json();
+        let meta = dev.api.get("/config/word:meta").await.json();
         assert_eq!(
-            (&said["description"], &said["tags"]),
+            (&meta["description"], &meta["tags"]),
             (&json!(description), &json!([tag]))
         );
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_for_the_draft_says_so_where_there_is_none() {
-    let dev = Dev::start().await;
-    dev.namespace("/teams", reviewed()).await;
+async fn request_for_missing_draft_returns_not_found() {
+    let dev = DevNode::start().await;
+    dev.create_namespace("/teams", approval_required()).await;
     let body = json!({"namespace": "/teams", "key": "colour"});
-    let refused = dev.api.post("/publish-requests", body).await;
-    refused.assert_status(404);
-    assert_eq!(refused.problem().detail, "colour has no such draft in /teams");
+    let rejected = dev.api.post("/publish-requests", body).await;
+    rejected.assert_status(404);
+    assert_eq!(rejected.problem().detail, "colour has no such draft in /teams");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_is_sealed_or_a_reference() {
-    let dev = Dev::start().await;
+async fn secret_key_accepts_plaintext_or_reference() {
+    let dev = DevNode::start().await;
     let schema = json!({"properties": {"token": {"x-confman-encrypted": true}}}).to_string();
-    dev.namespace("/vaulted", json!({"inherit": true, "schema": {"inline": schema}}))
+    dev.create_namespace("/vaulted", json!({"inherit": true, "schema": {"inline": schema}}))
         .await;
     let plain = dev.api.put("/config/vaulted/token", "hunter2").await;
     plain.assert_status(200);

@@ -1,5 +1,5 @@
 //! Turns a context of the kubeconfig into a client configuration. `Config::from_kubeconfig` would do the same, but it applies
-//! its own [proxy rules](crate::proxy) and fails on a `NO_PROXY` that it cannot parse.
+//! its own [proxy rules](crate::proxy) and fails on a `NO_PROXY_VAR` that it cannot parse.
 
 use std::error::Error;
 use std::path::Path;

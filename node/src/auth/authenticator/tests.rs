@@ -8,10 +8,10 @@ use confman_oidc_testing::{Server, Signer};
 use super::*;
 use crate::auth::api_keys::generate;
 use crate::auth::certificates::tests::authority;
-use crate::auth::directory::FixedDirectory;
+use crate::auth::source::FixedAuthSource;
 
-const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
-const FAILURES: u32 = 5;
+const CLIENT_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+const MAX_FAILURES: u32 = 5;
 
 fn record(name: &str, text: &str) -> ApiKeyRecord {
     ApiKeyRecord {
@@ -26,11 +26,11 @@ fn record(name: &str, text: &str) -> ApiKeyRecord {
     }
 }
 
-fn knowing(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Authenticator {
+fn authenticator_with(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Authenticator {
     Authenticator::new(
         ApiKeys::default(),
-        Arc::new(FixedDirectory::new(identity, keys)),
-        FAILURES,
+        Arc::new(FixedAuthSource::new(identity, keys)),
+        MAX_FAILURES,
     )
 }
 
@@ -43,31 +43,34 @@ fn new_key() -> String {
 }
 
 #[tokio::test]
-async fn a_key_of_the_cluster_has_its_scope_and_end_and_its_use_is_noted() {
+async fn replicated_key_has_scope_expiry_and_last_use() {
     let text = new_key();
     let scope = KeyScope {
         namespace: Some(NamespacePath::parse("/teams").expect("a path")),
         read_only: true,
     };
-    let end = Timestamp::from_millis(now().as_millis() + 60_000);
+    let expiry = Timestamp::from_millis(now().as_millis() + 60_000);
     let record = ApiKeyRecord {
         scope: scope.clone(),
-        expires_at: Some(end),
+        expires_at: Some(expiry),
         ..record("reader", &text)
     };
-    let authenticator = knowing(Identity::default(), [record]);
+    let authenticator = authenticator_with(Identity::default(), [record]);
     assert_eq!(authenticator.last_used("reader"), None);
-    let known = authenticator.log_in(&key(&text), HERE).await.expect("a good key");
-    assert_eq!(known.person.principal.to_string(), "key:reader");
-    assert_eq!((&known.scope, known.expires_at), (&scope, Some(end)));
+    let caller = authenticator
+        .log_in(&key(&text), CLIENT_ADDRESS)
+        .await
+        .expect("a good key");
+    assert_eq!(caller.person.principal.to_string(), "key:reader");
+    assert_eq!((&caller.scope, caller.expires_at), (&scope, Some(expiry)));
     assert!(authenticator.last_used("reader").is_some());
 }
 
 #[tokio::test]
-async fn an_expired_or_revoked_key_is_refused_and_says_why() {
+async fn expired_or_revoked_key_is_rejected_with_reason() {
     let (expired, revoked) = (new_key(), new_key());
     let at = Timestamp::from_millis(1_000);
-    let authenticator = knowing(
+    let authenticator = authenticator_with(
         Identity::default(),
         [
             ApiKeyRecord {
@@ -80,14 +83,14 @@ async fn an_expired_or_revoked_key_is_refused_and_says_why() {
             },
         ],
     );
-    let refused = async |text: &str| authenticator.log_in(&key(text), HERE).await;
+    let rejected = async |text: &str| authenticator.log_in(&key(text), CLIENT_ADDRESS).await;
     let ended = |state| Err(LoginError::Key(KeyError::Ended(state)));
-    assert_eq!(refused(&expired).await, ended(InactiveKeyError::Expired(at)));
-    assert_eq!(refused(&revoked).await, ended(InactiveKeyError::Revoked(at)));
+    assert_eq!(rejected(&expired).await, ended(InactiveKeyError::Expired(at)));
+    assert_eq!(rejected(&revoked).await, ended(InactiveKeyError::Revoked(at)));
     assert_eq!(authenticator.last_used("expired"), None);
-    for _ in 0..=FAILURES {
+    for _ in 0..=MAX_FAILURES {
         assert_eq!(
-            refused(&expired).await,
+            rejected(&expired).await,
             ended(InactiveKeyError::Expired(at)),
             "it is no guess"
         );
@@ -95,7 +98,7 @@ async fn an_expired_or_revoked_key_is_refused_and_says_why() {
 }
 
 #[tokio::test]
-async fn a_throttled_address_is_refused_only_for_invalid_credentials() {
+async fn throttled_address_still_accepts_valid_credentials() {
     let (signer, forger) = (Signer::es256("one"), Signer::es256("one"));
     let issuer = Server::start(&[&signer]).await;
     let ca = authority();
@@ -105,15 +108,15 @@ async fn a_throttled_address_is_refused_only_for_invalid_credentials() {
         ..Identity::default()
     };
     let text = new_key();
-    let authenticator = knowing(identity, [record("reader", &text)]);
-    for _ in 0..FAILURES {
-        let refused = authenticator.log_in(&key(&new_key()), HERE).await;
-        assert_eq!(refused, Err(LoginError::Key(KeyError::Unknown)));
+    let authenticator = authenticator_with(identity, [record("reader", &text)]);
+    for _ in 0..MAX_FAILURES {
+        let rejected = authenticator.log_in(&key(&new_key()), CLIENT_ADDRESS).await;
+        assert_eq!(rejected, Err(LoginError::Key(KeyError::Unknown)));
     }
     let token = |signer: &Signer| Credential::Bearer(signer.token(&issuer.claims()).into());
     for invalid in [key(&new_key()), Credential::Bearer("a.b.c".into()), token(&forger)] {
-        let refused = authenticator.log_in(&invalid, HERE).await;
-        assert!(matches!(refused, Err(LoginError::Throttled(_))), "{refused:?}");
+        let rejected = authenticator.log_in(&invalid, CLIENT_ADDRESS).await;
+        assert!(matches!(rejected, Err(LoginError::Throttled(_))), "{rejected:?}");
     }
     let mut params = rcgen::CertificateParams::default();
     params.distinguished_name.push(rcgen::DnType::CommonName, "ada");
@@ -122,31 +125,31 @@ async fn a_throttled_address_is_refused_only_for_invalid_credentials() {
     // As during a flood of forged tokens.
     authenticator.budget.exhaust(Duration::from_hours(1));
     for valid in [key(&text), token(&signer), certificate] {
-        let known = authenticator.log_in(&valid, HERE).await;
-        assert!(known.is_ok(), "first use of {valid:?}: {known:?}");
+        let caller = authenticator.log_in(&valid, CLIENT_ADDRESS).await;
+        assert!(caller.is_ok(), "first use of {valid:?}: {caller:?}");
     }
     let elsewhere = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
-    let refused = authenticator.log_in(&key(&new_key()), elsewhere).await;
-    assert_eq!(refused, Err(LoginError::Key(KeyError::Unknown)));
+    let rejected = authenticator.log_in(&key(&new_key()), elsewhere).await;
+    assert_eq!(rejected, Err(LoginError::Key(KeyError::Unknown)));
 }
 
 #[tokio::test]
-async fn nobody_in_particular_may_read_only_where_the_cluster_says_so() {
-    let closed = knowing(Identity::default(), []);
+async fn anonymous_reads_require_cluster_setting() {
+    let closed = authenticator_with(Identity::default(), []);
     assert_eq!(closed.anonymous(), Err(LoginError::Missing));
     let open = Identity {
         anonymous_reads: true,
         ..Identity::default()
     };
-    let known = knowing(open.clone(), []).anonymous().expect("open");
-    assert_eq!(known.person.principal.to_string(), "user:anonymous/anonymous");
-    assert!(known.scope.read_only && !open.is_human(&known.person.principal));
+    let caller = authenticator_with(open.clone(), []).anonymous().expect("open");
+    assert_eq!(caller.person.principal.to_string(), "user:anonymous/anonymous");
+    assert!(caller.scope.read_only && !open.is_human(&caller.person.principal));
 }
 
 /// A directory that can be changed.
-struct Changing(Mutex<Arc<Identity>>);
+struct MutableAuthSource(Mutex<Arc<Identity>>);
 
-impl Directory for Changing {
+impl AuthSource for MutableAuthSource {
     fn identity(&self) -> Arc<Identity> {
         Arc::clone(&self.0.lock())
     }
@@ -157,26 +160,26 @@ impl Directory for Changing {
 }
 
 #[tokio::test]
-async fn a_changed_identity_is_in_force_with_the_next_request() {
-    let directory = Arc::new(Changing(Mutex::default()));
+async fn identity_change_applies_to_next_request() {
+    let source = Arc::new(MutableAuthSource(Mutex::default()));
     let authenticator = Authenticator::new(
         ApiKeys::default(),
-        Arc::clone(&directory) as Arc<dyn Directory>,
-        FAILURES,
+        Arc::clone(&source) as Arc<dyn AuthSource>,
+        MAX_FAILURES,
     );
     assert!(authenticator.anonymous().is_err());
-    *directory.0.lock() = Arc::new(Identity {
+    *source.0.lock() = Arc::new(Identity {
         anonymous_reads: true,
         ..Identity::default()
     });
     assert!(authenticator.anonymous().is_ok());
-    *directory.0.lock() = Arc::default();
+    *source.0.lock() = Arc::default();
     assert!(authenticator.anonymous().is_err());
 }
 
 #[tokio::test]
-async fn the_couriers_certificate_logs_nobody_in() {
-    let authenticator = knowing(Identity::default(), []);
+async fn operator_certificate_is_rejected_as_login() {
+    let authenticator = authenticator_with(Identity::default(), []);
     assert_eq!(
         authenticator.authenticate(&Credential::Courier).await,
         Err(LoginError::Courier)

@@ -18,7 +18,7 @@ pub(crate) fn authority() -> Authority {
     CertifiedIssuer::self_signed(params, key).expect("the CA can sign itself")
 }
 
-fn person(name: &str, organisations: &[&str]) -> CertificateParams {
+fn user_params(name: &str, organisations: &[&str]) -> CertificateParams {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
@@ -29,81 +29,87 @@ fn person(name: &str, organisations: &[&str]) -> CertificateParams {
     params
 }
 
-fn signed(params: &CertificateParams, authority: &Authority) -> Chain {
+fn signed_chain(params: &CertificateParams, authority: &Authority) -> CertificateChain {
     let key = KeyPair::generate().expect("a key can be made");
     let certificate = params.signed_by(&key, authority).expect("the CA can sign");
     Arc::new([certificate.der().clone()])
 }
 
-fn trusting(authority: &Authority) -> PeopleCa {
-    let people = PeopleCa::default();
-    people.set(Some(&authority.pem()));
-    people
+fn client_ca_trusting(authority: &Authority) -> ClientCa {
+    let client_ca = ClientCa::default();
+    client_ca.set(Some(&authority.pem()));
+    client_ca
 }
 
 #[test]
-fn a_certificate_of_the_trusted_ca_names_a_person_and_their_groups() {
+fn trusted_certificate_yields_user_and_groups() {
     let authority = authority();
-    let chain = signed(&person("ada", &["team-a"]), &authority);
-    let holder = trusting(&authority)
+    let chain = signed_chain(&user_params("ada", &["team-a"]), &authority);
+    let verified = client_ca_trusting(&authority)
         .authenticate(&chain, now())
         .expect("a good certificate");
-    assert_eq!(holder.login.principal.to_string(), "user:mtls/ada");
-    let groups: Vec<_> = holder.login.groups.iter().map(ToString::to_string).collect();
+    assert_eq!(verified.login.principal.to_string(), "user:mtls/ada");
+    let groups: Vec<_> = verified.login.groups.iter().map(ToString::to_string).collect();
     assert_eq!(groups, ["group:mtls/team-a"]);
-    assert!(holder.expires_at > now());
+    assert!(verified.expires_at > now());
 }
 
 #[test]
-fn a_certificate_that_is_not_of_a_person_or_not_valid_logs_nobody_in() {
+fn invalid_or_non_user_certificate_is_rejected() {
     let (authority, foreign) = (authority(), self::authority());
-    let people = trusting(&authority);
-    let refused = |what: &str, chain: Chain| {
-        let error = people.authenticate(&chain, now()).expect_err(what);
-        assert_ne!(error, CertificateProblem::NotConfigured, "{what}");
+    let client_ca = client_ca_trusting(&authority);
+    let assert_rejected = |what: &str, chain: CertificateChain| {
+        let error = client_ca.authenticate(&chain, now()).expect_err(what);
+        assert_ne!(error, ClientCertificateError::NotConfigured, "{what}");
     };
-    refused("of a foreign CA", signed(&person("ada", &[]), &foreign));
-    let mut old = person("ada", &[]);
+    assert_rejected("of a foreign CA", signed_chain(&user_params("ada", &[]), &foreign));
+    let mut old = user_params("ada", &[]);
     old.not_before = rcgen::date_time_ymd(2001, 1, 1);
     old.not_after = rcgen::date_time_ymd(2002, 1, 1);
-    refused("expired", signed(&old, &authority));
-    let mut early = person("ada", &[]);
+    assert_rejected("expired", signed_chain(&old, &authority));
+    let mut early = user_params("ada", &[]);
     early.not_before = rcgen::date_time_ymd(4000, 1, 1);
-    refused("not valid yet", signed(&early, &authority));
-    let mut server = person("ada", &[]);
+    assert_rejected("not valid yet", signed_chain(&early, &authority));
+    let mut server = user_params("ada", &[]);
     server.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-    refused("for servers", signed(&server, &authority));
-    refused("with an empty name", signed(&person("", &[]), &authority));
-    refused(
+    assert_rejected("for servers", signed_chain(&server, &authority));
+    assert_rejected("with an empty name", signed_chain(&user_params("", &[]), &authority));
+    assert_rejected(
         "with a line break in its name",
-        signed(&person("a\nb", &[]), &authority),
+        signed_chain(&user_params("a\nb", &[]), &authority),
     );
-    refused("with a long name", signed(&person(&"a".repeat(257), &[]), &authority));
-    let mut nameless = person("ada", &[]);
+    assert_rejected(
+        "with a long name",
+        signed_chain(&user_params(&"a".repeat(257), &[]), &authority),
+    );
+    let mut nameless = user_params("ada", &[]);
     nameless.distinguished_name = rcgen::DistinguishedName::new();
-    refused("without a name", signed(&nameless, &authority));
-    let mut courier = person("ada", &[]);
+    assert_rejected("without a name", signed_chain(&nameless, &authority));
+    let mut operator = user_params("ada", &[]);
     let uri = "spiffe://confman.io/some-cluster/courier".try_into().expect("ASCII");
-    courier.subject_alt_names = vec![SanType::URI(uri)];
-    refused("of a part of a cluster", signed(&courier, &authority));
-    refused("that is none", Arc::new([CertificateDer::from(vec![0; 64])]));
-    refused("that is not there", Arc::new([]));
+    operator.subject_alt_names = vec![SanType::URI(uri)];
+    assert_rejected("of a part of a cluster", signed_chain(&operator, &authority));
+    assert_rejected("that is none", Arc::new([CertificateDer::from(vec![0; 64])]));
+    assert_rejected("that is not there", Arc::new([]));
 }
 
 #[test]
-fn nobody_has_a_certificate_where_no_ca_is_trusted() {
+fn certificates_are_rejected_without_client_ca() {
     let authority = authority();
-    let chain = signed(&person("ada", &[]), &authority);
-    let people = PeopleCa::default();
+    let chain = signed_chain(&user_params("ada", &[]), &authority);
+    let client_ca = ClientCa::default();
     assert_eq!(
-        people.authenticate(&chain, now()),
-        Err(CertificateProblem::NotConfigured)
+        client_ca.authenticate(&chain, now()),
+        Err(ClientCertificateError::NotConfigured)
     );
-    people.set(Some(&authority.pem()));
-    assert!(people.authenticate(&chain, now()).is_ok(), "as soon as it is trusted");
-    people.set(None);
+    client_ca.set(Some(&authority.pem()));
+    assert!(
+        client_ca.authenticate(&chain, now()).is_ok(),
+        "as soon as it is trusted"
+    );
+    client_ca.set(None);
     assert_eq!(
-        people.authenticate(&chain, now()),
-        Err(CertificateProblem::NotConfigured)
+        client_ca.authenticate(&chain, now()),
+        Err(ClientCertificateError::NotConfigured)
     );
 }

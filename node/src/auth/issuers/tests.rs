@@ -9,52 +9,56 @@ use crate::auth::service_accounts::tests::mounted;
 use crate::time::now;
 
 /// Asks as often as it is told to.
-const EAGER: Pace = Pace {
-    ask_at_most_every: Duration::ZERO,
-    ..PACE
+const UNTHROTTLED: RefreshPolicy = RefreshPolicy {
+    min_fetch_interval: Duration::ZERO,
+    ..DEFAULT_POLICY
 };
 
-fn issuers(settings: Issuer, pace: Pace) -> Issuers {
+fn issuers(settings: Issuer, policy: RefreshPolicy) -> Issuers {
     Issuers {
-        list: vec![Arc::new(TrustedIssuer::new(settings, pace))],
+        list: vec![Arc::new(TrustedIssuer::new(settings, policy))],
         proxy: None,
     }
 }
 
 async fn log_in(issuers: &Issuers, token: &str) -> Result<String, TokenError> {
-    let holder = issuers.authenticate(token, now()).await?;
-    Ok(holder.login.principal.to_string())
+    let verified_login = issuers.authenticate(token, now()).await?;
+    Ok(verified_login.login.principal.to_string())
 }
 
 #[tokio::test]
-async fn a_token_of_a_trusted_issuer_names_its_holder_groups_and_end() {
+async fn trusted_token_yields_user_groups_and_expiry() {
     let (elliptic, rsa) = (Signer::es256("one"), Signer::rs256("two"));
     let server = Server::start(&[&elliptic, &rsa]).await;
-    let trusted = issuers(server.settings(), PACE);
+    let trusted = issuers(server.settings(), DEFAULT_POLICY);
     for signer in [&elliptic, &rsa] {
         let claims = server.claims();
-        let holder = trusted
+        let verified_login = trusted
             .authenticate(&signer.token(&claims), now())
             .await
             .expect("a good token");
-        assert_eq!(holder.login.principal.to_string(), "user:corp/ada");
+        assert_eq!(verified_login.login.principal.to_string(), "user:corp/ada");
         assert!(
-            holder
+            verified_login
                 .login
                 .groups
                 .contains(&Principal::parse("group:corp/team-a").expect("a group"))
         );
-        let end = claims["exp"].as_i64().expect("a number");
-        assert_eq!(holder.expires_at.as_millis(), (end + 60) * 1000, "with the skew");
+        let expiry = claims["exp"].as_i64().expect("a number");
+        assert_eq!(
+            verified_login.expires_at.as_millis(),
+            (expiry + 60) * 1000,
+            "with the skew"
+        );
     }
     assert_eq!(server.jwks_request_count(), 1, "keys are kept");
 }
 
 #[tokio::test]
-async fn a_new_key_is_fetched_when_a_token_names_it_and_a_withdrawn_one_is_forgotten() {
+async fn key_rotation_fetches_new_and_drops_old_key() {
     let (old, new) = (Signer::es256("old"), Signer::es256("new"));
     let server = Server::start(&[&old]).await;
-    let trusted = issuers(server.settings(), EAGER);
+    let trusted = issuers(server.settings(), UNTHROTTLED);
     let (by_old, by_new) = (old.token(&server.claims()), new.token(&server.claims()));
     assert_eq!(log_in(&trusted, &by_old).await, Ok("user:corp/ada".to_owned()));
     assert_eq!(log_in(&trusted, &by_new).await, Err(JwsError::UnknownKey.into()));
@@ -64,31 +68,31 @@ async fn a_new_key_is_fetched_when_a_token_names_it_and_a_withdrawn_one_is_forgo
 }
 
 #[tokio::test]
-async fn a_token_is_remembered_until_it_ends_or_its_keys_are_fetched_again() {
+async fn token_is_cached_until_expiry_or_key_refresh() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
-    let trusted = issuers(server.settings(), EAGER);
+    let trusted = issuers(server.settings(), UNTHROTTLED);
     let token = signer.token(&server.claims());
-    assert_eq!(trusted.remembered(&token, now()), None);
-    let holder = trusted.authenticate(&token, now()).await.expect("a good token");
-    assert_eq!(trusted.remembered(&token, now()).as_ref(), Some(&holder));
-    let last = Timestamp::from_millis(holder.expires_at.as_millis() - 1);
-    assert!(trusted.remembered(&token, last).is_some());
-    assert_eq!(trusted.remembered(&token, holder.expires_at), None);
-    assert_eq!(trusted.remembered(&format!("{token}A"), now()), None);
+    assert_eq!(trusted.cached_login(&token, now()), None);
+    let verified_login = trusted.authenticate(&token, now()).await.expect("a good token");
+    assert_eq!(trusted.cached_login(&token, now()).as_ref(), Some(&verified_login));
+    let last = Timestamp::from_millis(verified_login.expires_at.as_millis() - 1);
+    assert!(trusted.cached_login(&token, last).is_some());
+    assert_eq!(trusted.cached_login(&token, verified_login.expires_at), None);
+    assert_eq!(trusted.cached_login(&format!("{token}A"), now()), None);
     trusted.list[0].refresh(Duration::ZERO).await;
     assert_eq!(
-        trusted.remembered(&token, now()),
+        trusted.cached_login(&token, now()),
         None,
         "it may be signed with a withdrawn key"
     );
 }
 
 #[tokio::test]
-async fn known_keys_serve_while_the_issuer_is_away_or_talks_rubbish() {
+async fn cached_keys_work_while_issuer_is_broken() {
     let (known, other) = (Signer::es256("known"), Signer::es256("other"));
     let server = Server::start(&[&known]).await;
-    let trusted = issuers(server.settings(), EAGER);
+    let trusted = issuers(server.settings(), UNTHROTTLED);
     let token = known.token(&server.claims());
     assert!(log_in(&trusted, &token).await.is_ok());
     for mood in [
@@ -109,15 +113,15 @@ async fn known_keys_serve_while_the_issuer_is_away_or_talks_rubbish() {
 }
 
 #[tokio::test]
-async fn an_issuer_that_never_answered_is_no_reason_to_call_a_token_bad() {
+async fn unreachable_issuer_reports_keys_unavailable() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
     let unavailable = TokenError::KeysUnavailable {
         realm: "corp".to_owned(),
     };
-    let hasty = Pace {
-        wait: Duration::from_millis(200),
-        ..EAGER
+    let short_wait = RefreshPolicy {
+        wait_timeout: Duration::from_millis(200),
+        ..UNTHROTTLED
     };
     let token = signer.token(&server.claims());
     for mood in [
@@ -128,7 +132,7 @@ async fn an_issuer_that_never_answered_is_no_reason_to_call_a_token_bad() {
         Behavior::Hang,
     ] {
         server.set_behavior(mood);
-        let trusted = issuers(server.settings(), hasty);
+        let trusted = issuers(server.settings(), short_wait);
         let started = std::time::Instant::now();
         assert_eq!(log_in(&trusted, &token).await, Err(unavailable.clone()), "{mood:?}");
         assert!(started.elapsed() < Duration::from_secs(4), "nobody waits for {mood:?}");
@@ -136,7 +140,7 @@ async fn an_issuer_that_never_answered_is_no_reason_to_call_a_token_bad() {
     server.set_behavior(Behavior::Serving);
     let mut settings = server.settings();
     settings.ca_pem = Some(Server::start(&[]).await.ca_pem);
-    let foreign = issuers(settings, EAGER);
+    let foreign = issuers(settings, UNTHROTTLED);
     assert_eq!(
         log_in(&foreign, &token).await,
         Err(unavailable),
@@ -145,10 +149,10 @@ async fn an_issuer_that_never_answered_is_no_reason_to_call_a_token_bad() {
 }
 
 #[tokio::test]
-async fn made_up_key_ids_do_not_make_a_node_ask_again_and_again() {
+async fn unknown_key_ids_do_not_cause_repeated_fetches() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
-    let trusted = issuers(server.settings(), PACE);
+    let trusted = issuers(server.settings(), DEFAULT_POLICY);
     assert!(log_in(&trusted, &signer.token(&server.claims())).await.is_ok());
     for count in 0..50 {
         let unknown = Signer::es256(&format!("made-up-{count}")).token(&server.claims());
@@ -158,26 +162,26 @@ async fn made_up_key_ids_do_not_make_a_node_ask_again_and_again() {
 }
 
 #[tokio::test]
-async fn old_keys_are_not_used_for_ever() {
+async fn cached_keys_expire_after_max_age() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
-    let brief = Pace {
-        keep_at_most: Duration::ZERO,
-        ..PACE
+    let no_caching = RefreshPolicy {
+        max_key_age: Duration::ZERO,
+        ..DEFAULT_POLICY
     };
-    let trusted = issuers(server.settings(), brief);
-    let refused = log_in(&trusted, &signer.token(&server.claims())).await;
+    let trusted = issuers(server.settings(), no_caching);
+    let rejected = log_in(&trusted, &signer.token(&server.claims())).await;
     assert!(
-        matches!(refused, Err(TokenError::KeysUnavailable { .. })),
-        "{refused:?}"
+        matches!(rejected, Err(TokenError::KeysUnavailable { .. })),
+        "{rejected:?}"
     );
 }
 
 #[tokio::test]
-async fn what_is_due_is_fetched_in_the_background() {
+async fn background_refresh_fetches_only_stale_keys() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
-    let trusted = issuers(server.settings(), EAGER);
+    let trusted = issuers(server.settings(), UNTHROTTLED);
     trusted.refresh_due().await;
     trusted.refresh_due().await;
     assert_eq!(server.jwks_request_count(), 1, "young keys are not fetched again");
@@ -193,10 +197,10 @@ async fn what_is_due_is_fetched_in_the_background() {
 /// Every token here has one thing wrong with it.
 #[tokio::test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
-async fn hostile_tokens_are_refused_for_what_is_wrong_with_them() {
+async fn invalid_tokens_are_rejected_with_specific_reason() {
     let (signer, rsa, stranger) = (Signer::es256("one"), Signer::rs256("two"), Signer::es256("one"));
     let server = Server::start(&[&signer, &rsa]).await;
-    let trusted = issuers(server.settings(), PACE);
+    let trusted = issuers(server.settings(), DEFAULT_POLICY);
     let good = server.claims();
     let seconds = now().as_millis() / 1000;
     let with = |name: &str, value: serde_json::Value| {
@@ -309,10 +313,10 @@ async fn hostile_tokens_are_refused_for_what_is_wrong_with_them() {
         ("empty", String::new(), "no parts"),
         ("dots", "..".to_owned(), "JSON"),
     ];
-    for (name, token, said) in cases {
+    for (name, token, expected) in cases {
         match log_in(&trusted, &token).await {
             Ok(who) => unreachable!("{name}: let in as {who}"),
-            Err(error) => assert!(error.to_string().contains(said), "{name}: {error}"),
+            Err(error) => assert!(error.to_string().contains(expected), "{name}: {error}"),
         }
     }
     assert!(
@@ -331,42 +335,42 @@ async fn hostile_tokens_are_refused_for_what_is_wrong_with_them() {
 }
 
 #[tokio::test]
-async fn claims_are_found_by_name_or_pointer_and_an_unverified_address_is_no_name() {
+async fn custom_claims_resolve_and_email_must_be_verified() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
     let mut settings = server.settings();
     settings.groups_claim = Some("/realm_access/roles".to_owned());
     settings.username_claim = "email".to_owned();
-    let trusted = issuers(settings, PACE);
+    let trusted = issuers(settings, DEFAULT_POLICY);
     let mut claims = server.claims();
     claims["realm_access"] = json!({"roles": ["a", "b"]});
     claims["email"] = json!("ada@example.com");
-    let refused = log_in(&trusted, &signer.token(&claims)).await;
-    assert_eq!(refused, Err(ClaimError::NoEmailVerified.into()));
+    let rejected = log_in(&trusted, &signer.token(&claims)).await;
+    assert_eq!(rejected, Err(ClaimError::NoEmailVerified.into()));
     claims["email_verified"] = json!(true);
-    let holder = trusted
+    let verified_login = trusted
         .authenticate(&signer.token(&claims), now())
         .await
         .expect("verified");
-    assert_eq!(holder.login.principal.to_string(), "user:corp/ada@example.com");
-    assert_eq!(holder.login.groups.len(), 2);
+    assert_eq!(verified_login.login.principal.to_string(), "user:corp/ada@example.com");
+    assert_eq!(verified_login.login.groups.len(), 2);
 }
 
 #[tokio::test]
-async fn the_issuer_that_the_operator_names_is_of_service_accounts_and_of_no_people() {
+async fn mounted_issuer_authenticates_only_service_accounts() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
     let jwks = json!({"keys": [signer.jwk()]}).to_string();
-    let trusted = issuers(mounted(&server.url(), &jwks), PACE);
+    let trusted = issuers(mounted(&server.url(), &jwks), DEFAULT_POLICY);
     let mut claims = server.claims();
     claims["sub"] = json!("system:serviceaccount:apps:web");
-    let holder = trusted
+    let verified_login = trusted
         .authenticate(&signer.token(&claims), now())
         .await
         .expect("a service account");
-    assert_eq!(holder.login.principal.to_string(), "serviceaccount:apps/web");
+    assert_eq!(verified_login.login.principal.to_string(), "serviceaccount:apps/web");
     assert!(
-        holder.login.groups.is_empty(),
+        verified_login.login.groups.is_empty(),
         "groups of such tokens mean nothing here"
     );
     assert_eq!(server.jwks_request_count(), 0, "keys that are given are never fetched");
@@ -385,7 +389,7 @@ async fn the_issuer_that_the_operator_names_is_of_service_accounts_and_of_no_peo
 }
 
 #[tokio::test]
-async fn only_a_discoverable_issuer_is_asked_about_keys_beyond_its_inline_ones() {
+async fn only_discoverable_issuer_fetches_beyond_inline_keys() {
     let (old, new) = (Signer::es256("old"), Signer::es256("new"));
     let server = Server::start(&[&new]).await;
     let settings = Issuer {

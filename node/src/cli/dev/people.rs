@@ -11,7 +11,7 @@ use ring::rand::SystemRandom;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use serde_json::{Value, json};
 
-use super::kept::kept;
+use super::persistent_file::read_or_create;
 use crate::time::now;
 
 /// Names of the people, in lower case: admins of `/`, and so of everything.
@@ -26,14 +26,14 @@ const AUDIENCE: &str = "confman";
 const KEY_ID: &str = "dev";
 
 /// Signs the tokens of Ada and Bob.
-pub struct People {
+pub struct DevUsers {
     key: Ed25519KeyPair,
 }
 
-impl People {
+impl DevUsers {
     /// Those whose key is in `folder`; a new key for an empty one.
-    pub fn of(folder: &Path) -> anyhow::Result<Self> {
-        let pkcs8 = kept(folder, "people-key", || {
+    pub fn load(dir: &Path) -> anyhow::Result<Self> {
+        let pkcs8 = read_or_create(dir, "people-key", || {
             let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
             let made = made.map_err(|_| anyhow::anyhow!("no randomness for the key that signs tokens"))?;
             Ok(made.as_ref().to_vec())
@@ -86,11 +86,11 @@ impl People {
     /// A token of `name` that works from now on.
     pub fn token(&self, name: &str) -> String {
         let seconds = now().as_millis() / 1000;
-        let end = seconds + TOKEN_HOURS * 3600;
-        let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
-        let header = part(&json!({"alg": "EdDSA", "kid": KEY_ID, "typ": "JWT"}));
-        let claims = json!({"iss": URL, "aud": AUDIENCE, "sub": name, "iat": seconds, "exp": end});
-        let signed = format!("{header}.{}", part(&claims));
+        let expiry = seconds + TOKEN_HOURS * 3600;
+        let encode = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
+        let header = encode(&json!({"alg": "EdDSA", "kid": KEY_ID, "typ": "JWT"}));
+        let claims = json!({"iss": URL, "aud": AUDIENCE, "sub": name, "iat": seconds, "exp": expiry});
+        let signed = format!("{header}.{}", encode(&claims));
         let signature = URL_SAFE_NO_PAD.encode(self.key.sign(signed.as_bytes()));
         format!("{signed}.{signature}")
     }

@@ -10,23 +10,23 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::RequestState;
 use serde_json::{Value, json};
 
-use super::People;
+use super::DevUsers;
 
 const NAMESPACE: &str = "/payments";
 const CHILD: &str = "/payments/eu";
 const SCHEMA: &str = r#"{"properties": {"rate-limit": {"type": "integer", "minimum": 1}}}"#;
 
 /// Adds the samples unless their namespace exists, and returns the shell commands that show them.
-pub(super) async fn prepare(url: &str, people: &People) -> anyhow::Result<String> {
+pub(super) async fn prepare(url: &str, users: &DevUsers) -> anyhow::Result<String> {
     let ada = Client::new(&ClientOptions {
         endpoints: vec![url.to_owned()],
-        credential: Credential::Token(people.token("ada")),
+        credential: Credential::Token(users.token("ada")),
         ca_pem: None,
         timeout: Duration::from_secs(30),
     })?;
     let namespace = NamespacePath::parse(NAMESPACE)?;
     if ada.namespace(&namespace).await?.is_none() {
-        add(&ada, &ada.with_token(&people.token("bob"))).await?;
+        add_samples(&ada, &ada.with_token(&users.token("bob"))).await?;
     }
     let filter = RequestFilter {
         namespace: Some(namespace),
@@ -46,7 +46,7 @@ pub(super) async fn prepare(url: &str, people: &People) -> anyhow::Result<String
     ))
 }
 
-async fn add(ada: &Client, bob: &Client) -> anyhow::Result<()> {
+async fn add_samples(ada: &Client, bob: &Client) -> anyhow::Result<()> {
     let reviewed = json!({"workflow": {"minApprovers": 1}, "schema": {"inline": SCHEMA}});
     for (path, governance) in [(NAMESPACE, reviewed), (CHILD, json!({}))] {
         let body = json!({"path": path, "settings": {"governance": governance}});

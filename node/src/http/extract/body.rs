@@ -17,20 +17,20 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::call::{Call, bad_parameter};
+use super::context::{RequestContext, bad_parameter};
 use super::proof;
-use super::reservation::SMALL_BODY;
+use super::reservation::MAX_UNRESERVED_BYTES;
 
 /// Most bodies are there by then; the others count among the requests that wait.
-const SOON: Duration = Duration::from_secs(1);
+const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIME`]. A length announced above it is refused before
 /// anything is read, and so is an encoding: what a small body becomes is not known before it has been decoded.
 ///
 /// Meanwhile the call has no place among those who are worked for: a client may take as long as it likes to send nothing.
-pub async fn read(call: &Call, body: Body) -> Result<Bytes, Problem> {
-    let bytes = receive(call, body).await?;
-    proof::check_body(&call.caller, &bytes)?;
+pub async fn read(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
+    let bytes = receive(ctx, body).await?;
+    proof::check_body(&ctx.caller, &bytes)?;
     Ok(bytes)
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
                 .field("Content-Type")
                 .limit("a charset such as utf-8, utf-16le or iso-8859-1"))
         }
-        Err(DecodeError::Malformed { encoding, line }) => Err(invalid(format!(
+        Err(DecodeError::Malformed { encoding, line }) => Err(invalid_body(format!(
             "the body is not {encoding} in line {line}; name its charset in Content-Type"
         ))),
     }
@@ -62,8 +62,8 @@ fn charset(headers: &HeaderMap) -> Option<&str> {
     Some(label.trim().trim_matches('"'))
 }
 
-async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
-    let headers = call.headers();
+async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
+    let headers = ctx.headers();
     if headers
         .get(CONTENT_ENCODING)
         .is_some_and(|encoding| encoding != "identity")
@@ -73,8 +73,8 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
             .field("Content-Encoding")
             .limit("identity"));
     }
-    let announced = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-    if announced
+    let content_length = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
+    if content_length
         .and_then(|text| text.parse::<u64>().ok())
         .is_some_and(|length| length > limits::BODY.value as u64)
     {
@@ -87,23 +87,23 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
     let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
     let deadline = Instant::now() + limits::BODY_TIME.duration();
     // Without a length, only reading tells whether the body is small.
-    if length.is_none_or(|length| length <= SMALL_BODY) {
-        in_time(call, deadline, read_past(SMALL_BODY, &mut body, &mut bytes)).await?;
-        if bytes.len() <= SMALL_BODY {
+    if length.is_none_or(|length| length <= MAX_UNRESERVED_BYTES) {
+        read_with_deadline(ctx, deadline, read_past(MAX_UNRESERVED_BYTES, &mut body, &mut bytes)).await?;
+        if bytes.len() <= MAX_UNRESERVED_BYTES {
             return Ok(bytes.into());
         }
     }
-    let most = length.unwrap_or(usize::MAX).min(limits::BODY.value);
+    let max_bytes = length.unwrap_or(usize::MAX).min(limits::BODY.value);
     let waiting_since = Instant::now();
-    if let Some(reservation) = &call.reservation
-        && !reservation.try_take(most)
+    if let Some(reservation) = &ctx.reservation
+        && !reservation.try_take(max_bytes)
     {
-        Box::pin(call.waiting(reservation.take(most))).await?;
+        Box::pin(ctx.long_wait(reservation.take(max_bytes))).await?;
     }
-    bytes.reserve_exact(length.map_or(0, |_| most));
+    bytes.reserve_exact(length.map_or(0, |_| max_bytes));
     let deadline = deadline + waiting_since.elapsed();
-    in_time(call, deadline, read_past(usize::MAX, &mut body, &mut bytes)).await?;
-    if let Some(reservation) = &call.reservation {
+    read_with_deadline(ctx, deadline, read_past(usize::MAX, &mut body, &mut bytes)).await?;
+    if let Some(reservation) = &ctx.reservation {
         reservation.shrink_to(bytes.len());
     }
     Ok(bytes.into())
@@ -116,24 +116,24 @@ async fn read_past(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) 
             None => break,
             Some(Ok(frame)) => bytes.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
             Some(Err(error)) if error.is::<LengthLimitError>() => return Err(too_large()),
-            Some(Err(error)) => return Err(invalid(format!("the body was truncated: {error}"))),
+            Some(Err(error)) => return Err(invalid_body(format!("the body was truncated: {error}"))),
         }
     }
     Ok(())
 }
 
 /// Awaits `read` until `deadline`, without a concurrency slot.
-async fn in_time(
-    call: &Call,
+async fn read_with_deadline(
+    ctx: &RequestContext,
     deadline: Instant,
     read: impl Future<Output = Result<(), Problem>>,
 ) -> Result<(), Problem> {
     let mut read = pin!(read);
-    call.pausing(async {
-        if let Ok(read) = timeout(SOON, read.as_mut()).await {
+    ctx.without_slot(async {
+        if let Ok(read) = timeout(FAST_BODY_TIMEOUT, read.as_mut()).await {
             return read;
         }
-        let _waiting = call.begin_waiting()?;
+        let _waiting = ctx.begin_waiting()?;
         timeout_at(deadline, read).await.map_err(|_| {
             let detail = "the body did not arrive in time; nothing was changed";
             Problem::new(ProblemType::RequestTimeout, detail)
@@ -145,17 +145,20 @@ async fn in_time(
 }
 
 /// Reads a JSON body of a `confman-api` type and validates it.
-pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(call: &Call, body: Body) -> Result<T, Problem> {
-    read_json(call, body).await.and_then(validated)
+pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<T, Problem> {
+    read_json(ctx, body).await.and_then(validated)
 }
 
 /// Like [`read_request`], for a handler that has [`read`] the body and needs its bytes again.
 pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
-    call: &Call,
+    ctx: &RequestContext,
     bytes: &Bytes,
 ) -> Result<T, Problem> {
-    expect_json(call.headers())?;
-    parse_request(&to_utf8(call.headers(), bytes.clone())?)
+    expect_json(ctx.headers())?;
+    parse_request(&to_utf8(ctx.headers(), bytes.clone())?)
 }
 
 /// Parses a JSON body of a `confman-api` type and validates it.
@@ -168,9 +171,9 @@ fn validated<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
 }
 
 /// Reads a JSON body of a `confman-core` type, which the state machine validates.
-pub async fn read_json<T: DeserializeOwned>(call: &Call, body: Body) -> Result<T, Problem> {
-    expect_json(call.headers())?;
-    parse_json(&to_utf8(call.headers(), read(call, body).await?)?)
+pub async fn read_json<T: DeserializeOwned>(ctx: &RequestContext, body: Body) -> Result<T, Problem> {
+    expect_json(ctx.headers())?;
+    parse_json(&to_utf8(ctx.headers(), read(ctx, body).await?)?)
 }
 
 /// Parses a JSON object of type `T`, naming the field that is wrong.
@@ -178,19 +181,19 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     check_depth(bytes)?;
     // serde would also take the fields as an array, by their order.
     if bytes.trim_ascii_start().first().is_some_and(|first| *first == b'[') {
-        return Err(invalid("the body must be a JSON object, not an array"));
+        return Err(invalid_body("the body must be a JSON object, not an array"));
     }
     let mut deserializer = serde_json::Deserializer::from_slice(bytes);
     let parsed = serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
         let path = error.path().to_string();
-        let problem = invalid(error.inner().to_string());
+        let problem = invalid_body(error.inner().to_string());
         if matches!(path.as_str(), "." | "?") {
             problem.field("body")
         } else {
             problem.field(path)
         }
     })?;
-    deserializer.end().map_err(|error| invalid(error.to_string()))?;
+    deserializer.end().map_err(|error| invalid_body(error.to_string()))?;
     Ok(parsed)
 }
 
@@ -199,19 +202,21 @@ pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
     if media_type(headers).as_deref() == Some("application/json") {
         return Ok(());
     }
-    Err(unsupported("application/json"))
+    Err(unsupported_media_type("application/json"))
 }
 
 /// The value in the body of a write, by its media type and the parameter `type`.
-pub fn parse_value(call: &Call, bytes: &[u8]) -> Result<ConfigValue, Problem> {
-    let headers = call.headers();
+pub fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Problem> {
+    let headers = ctx.headers();
     let kind = media_type(headers);
     let kind = kind.as_deref().unwrap_or("");
     if !matches!(kind, "application/json" | "text/plain" | "application/octet-stream") {
-        return Err(unsupported("application/json, text/plain, application/octet-stream"));
+        return Err(unsupported_media_type(
+            "application/json, text/plain, application/octet-stream",
+        ));
     }
     let json = kind == "application/json";
-    let reference = match call.parameter("type") {
+    let reference = match ctx.parameter("type") {
         None => false,
         Some("secret-ref") if kind == "text/plain" => true,
         Some(_) => {
@@ -222,7 +227,7 @@ pub fn parse_value(call: &Call, bytes: &[u8]) -> Result<ConfigValue, Problem> {
     if kind == "application/octet-stream" {
         return ConfigValue::from_bytes(bytes.to_vec()).map_err(|error| invalid_value(&error));
     }
-    let text = std::str::from_utf8(bytes).map_err(|_| invalid("the body is not UTF-8"))?;
+    let text = std::str::from_utf8(bytes).map_err(|_| invalid_body("the body is not UTF-8"))?;
     let value = if reference {
         ConfigValue::from_reference(text.trim_end())
     } else if json {
@@ -254,7 +259,7 @@ fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
             (true | false, _) => {}
         }
         if depth > limits::VALUE_DEPTH.value {
-            let problem = invalid(format!("nested deeper than {} levels", limits::VALUE_DEPTH.value));
+            let problem = invalid_body(format!("nested deeper than {} levels", limits::VALUE_DEPTH.value));
             return Err(problem.limit(limits::VALUE_DEPTH.text()));
         }
     }
@@ -282,14 +287,14 @@ fn too_large() -> Problem {
         .limit(limits::BODY.text())
 }
 
-fn unsupported(supported: &str) -> Problem {
+fn unsupported_media_type(supported: &str) -> Problem {
     let detail = format!("the body must be one of: {supported}");
     Problem::new(ProblemType::UnsupportedMediaType, detail)
         .field("Content-Type")
         .limit(supported)
 }
 
-fn invalid(detail: impl Into<String>) -> Problem {
+fn invalid_body(detail: impl Into<String>) -> Problem {
     Problem::new(ProblemType::InvalidBody, detail).field("body")
 }
 
@@ -302,7 +307,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn depth_is_counted_outside_of_text_only() {
+    fn depth_check_ignores_brackets_in_strings() {
         let deep = "[".repeat(limits::VALUE_DEPTH.value + 1);
         let problem = check_depth(deep.as_bytes()).expect_err("too deep");
         assert_eq!(problem.limit, Some(limits::VALUE_DEPTH.text()));
@@ -313,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_breaks_a_rule_is_refused_with_field_and_limit() {
+    fn invalid_body_reports_field_and_limit() {
         let problem = |detail, field| Problem::new(ProblemType::InvalidBody, detail).field(field);
         let either = problem("give either add or remove", "add");
         let address =
@@ -342,19 +347,22 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_field_is_named() {
-        let wrong = |text: &str| {
+    fn parse_error_names_invalid_field() {
+        let invalid_field = |text: &str| {
             parse_json::<InitialiseRequest>(text.as_bytes())
                 .expect_err("invalid")
                 .field
         };
-        assert_eq!(wrong("{\"token\":7}").as_deref(), Some("token"));
-        assert_eq!(wrong("{\"token\":\"t\",\"surprise\":1}").as_deref(), Some("surprise"));
-        assert_eq!(wrong("{").as_deref(), Some("body"));
-        assert_eq!(wrong("").as_deref(), Some("body"));
-        assert_eq!(wrong(" [\"t\"]").as_deref(), Some("body"), "fields have names");
+        assert_eq!(invalid_field("{\"token\":7}").as_deref(), Some("token"));
         assert_eq!(
-            wrong("{}").as_deref(),
+            invalid_field("{\"token\":\"t\",\"surprise\":1}").as_deref(),
+            Some("surprise")
+        );
+        assert_eq!(invalid_field("{").as_deref(), Some("body"));
+        assert_eq!(invalid_field("").as_deref(), Some("body"));
+        assert_eq!(invalid_field(" [\"t\"]").as_deref(), Some("body"), "fields have names");
+        assert_eq!(
+            invalid_field("{}").as_deref(),
             Some("body"),
             "a missing field is named in the detail"
         );

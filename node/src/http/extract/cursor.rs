@@ -9,38 +9,41 @@ use confman_api::problem::Problem;
 use confman_core::ids::ConfigKey;
 use sha2::{Digest as _, Sha256};
 
-use super::call::{Call, bad_parameter};
+use super::context::{RequestContext, bad_parameter};
+pub use crate::compat::http_extract_cursor::*;
 
 /// The cursor for `place` in the list of `call`.
-pub fn encode(call: &Call, place: &str) -> String {
-    form::encode(&fingerprint(call), place)
+pub fn encode(ctx: &RequestContext, position: &str) -> String {
+    form::encode(&fingerprint(ctx), position)
 }
 
 /// The place that the cursor of `call` names; none without one.
-pub fn decode(call: &Call) -> Result<Option<String>, Problem> {
-    let Some(text) = call.parameter("cursor") else {
+pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
+    let Some(text) = ctx.parameter("cursor") else {
         return Ok(None);
     };
     if text.len() > limits::CURSOR.value {
         return Err(bad_parameter("cursor", "is too long").limit(limits::CURSOR.text()));
     }
-    form::decode(text, &fingerprint(call)).map(Some).ok_or_else(foreign)
+    form::decode(text, &fingerprint(ctx))
+        .map(Some)
+        .ok_or_else(invalid_cursor)
 }
 
 /// The key that the cursor of `call` names; none without one.
-pub fn decode_key(call: &Call) -> Result<Option<ConfigKey>, Problem> {
-    let key = |text: String| ConfigKey::parse(&text).map_err(|_| foreign());
-    decode(call)?.map(key).transpose()
+pub fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
+    let key = |text: String| ConfigKey::parse(&text).map_err(|_| invalid_cursor());
+    decode(ctx)?.map(key).transpose()
 }
 
 /// The problem of a cursor that belongs to another query.
-pub fn foreign() -> Problem {
+pub fn invalid_cursor() -> Problem {
     bad_parameter("cursor", "was not returned by this query").limit("nextCursor")
 }
 
 /// Digest of path and query, without what may differ from page to page.
-pub(crate) fn fingerprint(call: &Call) -> String {
-    let mut query: Vec<_> = call
+pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
+    let mut query: Vec<_> = ctx
         .query()
         .iter()
         .filter(|(name, _)| {
@@ -52,7 +55,7 @@ pub(crate) fn fingerprint(call: &Call) -> String {
         .collect();
     query.sort_unstable();
     let mut hasher = Sha256::new();
-    hasher.update(call.path().trim_end_matches('/'));
+    hasher.update(ctx.path().trim_end_matches('/'));
     for (name, value) in query {
         hasher.update([0]);
         hasher.update(name);
@@ -75,7 +78,7 @@ pub fn state_suffix(state: &confman_store::StateReader, index: u64) -> String {
 /// A place without its [`state_suffix`], and the state that the suffix names.
 pub(crate) fn split_state(text: &str) -> Result<(&str, Option<u64>), Problem> {
     match text.rsplit_once(' ') {
-        Some((place, index)) => Ok((place, Some(index.parse().map_err(|_| foreign())?))),
+        Some((position, index)) => Ok((position, Some(index.parse().map_err(|_| invalid_cursor())?))),
         None => Ok((text, None)),
     }
 }

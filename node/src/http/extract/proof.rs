@@ -4,7 +4,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_core::login::{LoginToken, LoginTokenError, PROBLEM_FIELD, RequestHead};
 use http::request::Parts;
 
-use super::call::Caller;
+use super::context::Caller;
 use crate::time::now;
 
 /// Checks time, method, target and headers. Call it once, on arrival: watches and long polls outlast the proof.

@@ -12,35 +12,39 @@ use tokio::time::timeout;
 use crate::shares::{Share, Shares};
 
 /// Bodies up to this size need no reservation: the limit on concurrent requests bounds them.
-pub(super) const SMALL_BODY: usize = 4 << 10;
+pub(super) const MAX_UNRESERVED_BYTES: usize = 4 << 10;
 
-const WAIT: Duration = Duration::from_secs(10);
+const RESERVE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What one request has of the budget; nothing at first.
-pub(crate) struct Reservation {
+pub(crate) struct BodyReservation {
     budget: Shares<Principal>,
-    holder: Principal,
+    principal: Principal,
     share: Mutex<Option<Share<Principal>>>,
 }
 
-impl Reservation {
-    pub(crate) fn new(budget: Shares<Principal>, holder: Principal) -> Self {
+impl BodyReservation {
+    pub(crate) fn new(budget: Shares<Principal>, principal: Principal) -> Self {
         Self {
             budget,
-            holder,
+            principal,
             share: Mutex::new(None),
         }
     }
 
     /// Reserves `bytes` if that needs no waiting.
     pub(super) fn try_take(&self, bytes: usize) -> bool {
-        let share = self.budget.take_when_free(self.holder.clone(), bytes).now_or_never();
+        let share = self.budget.take_when_free(self.principal.clone(), bytes).now_or_never();
         share.map(|share| *self.share.lock() = Some(share)).is_some()
     }
 
-    /// Reserves `bytes`, or refuses the request after [`WAIT`].
+    /// Reserves `bytes`, or refuses the request after [`RESERVE_TIMEOUT`].
     pub(super) async fn take(&self, bytes: usize) -> Result<(), Problem> {
-        let share = timeout(WAIT, self.budget.take_when_free(self.holder.clone(), bytes)).await;
+        let share = timeout(
+            RESERVE_TIMEOUT,
+            self.budget.take_when_free(self.principal.clone(), bytes),
+        )
+        .await;
         *self.share.lock() = Some(share.map_err(|_| self.exhausted())?);
         Ok(())
     }

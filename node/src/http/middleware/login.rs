@@ -15,7 +15,7 @@ use crate::auth::authenticator::{Authenticator, LoginError};
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
 use crate::auth::jws::JwsError;
-use crate::http::extract::call::Caller;
+use crate::http::extract::context::Caller;
 use crate::http::extract::proof;
 use crate::net::remote::{PeerCertificates, RemoteAddress};
 
@@ -26,46 +26,51 @@ const CERTIFICATE_FIELD: &str = "client certificate";
 
 /// Who calls a route for known callers.
 pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
-    let Some(credential) = shown(head, route.is_spring())? else {
+    let Some(credential) = extract_credential(head, route.is_spring())? else {
         // Only where nothing is changed, and only where the cluster lets everybody read.
         let anonymous = match route.method {
             Method::Get => authenticator.anonymous(),
             Method::Put | Method::Post | Method::Patch | Method::Delete => Err(LoginError::Missing),
         };
-        return anonymous.map(Caller::Anonymous).map_err(|error| problem(&error));
+        return anonymous.map(Caller::Anonymous).map_err(|error| login_problem(&error));
     };
     match authenticator.log_in(&credential, RemoteAddress::of(head)).await {
-        Ok(known) => Ok(Caller::Known(known, credential)),
+        Ok(caller) => Ok(Caller::Known(caller, credential)),
         Err(error @ LoginError::Key(_)) if head.headers.contains_key(AUTHORIZATION) => {
-            Err(problem(&error).field(BEARER_FIELD))
+            Err(login_problem(&error).field(BEARER_FIELD))
         }
-        Err(error) => Err(problem(&error)),
+        Err(error) => Err(login_problem(&error)),
     }
 }
 
 /// What the request carries; two things at once are refused, since they may be of two people.
-fn shown(head: &Parts, accepts_basic: bool) -> Result<Option<Credential>, Problem> {
-    let key = only(&head.headers, &API_KEY, API_KEY_FIELD)?.map(|value| Credential::ApiKey(text(value).into()));
-    let bearer = match only(&head.headers, &AUTHORIZATION, BEARER_FIELD)? {
-        Some(value) => Some(match behind_scheme(value, "basic").filter(|_| accepts_basic) {
-            Some(encoded) => Credential::ApiKey(password(encoded)?.into()),
-            None => Credential::Bearer(bearer(value)?.into()),
+fn extract_credential(head: &Parts, accepts_basic: bool) -> Result<Option<Credential>, Problem> {
+    let key = single_header(&head.headers, &API_KEY, API_KEY_FIELD)?
+        .map(|value| Credential::ApiKey(header_text(value).into()));
+    let bearer = match single_header(&head.headers, &AUTHORIZATION, BEARER_FIELD)? {
+        Some(value) => Some(match strip_scheme(value, "basic").filter(|_| accepts_basic) {
+            Some(encoded) => Credential::ApiKey(basic_password(encoded)?.into()),
+            None => Credential::Bearer(bearer_token(value)?.into()),
         }),
         None => None,
     };
     let certificates = head.extensions.get::<PeerCertificates>();
     let certificate = certificates.map(|PeerCertificates(chain)| Credential::ClientCertificate(Arc::clone(chain)));
     let mut all = [key, bearer, certificate].into_iter().flatten();
-    let shown = all.next();
+    let credential = all.next();
     if all.next().is_some() {
         let detail = "the request carries more than one of an API key, a bearer token and a client certificate; \
                       send exactly one";
         return Err(Problem::new(ProblemType::Unauthorized, detail).field(API_KEY_FIELD));
     }
-    Ok(shown)
+    Ok(credential)
 }
 
-fn only<'h>(headers: &'h HeaderMap, name: &HeaderName, field: &str) -> Result<Option<&'h HeaderValue>, Problem> {
+fn single_header<'h>(
+    headers: &'h HeaderMap,
+    name: &HeaderName,
+    field: &str,
+) -> Result<Option<&'h HeaderValue>, Problem> {
     let mut values = headers.get_all(name).iter();
     let value = values.next();
     if values.next().is_some() {
@@ -76,18 +81,18 @@ fn only<'h>(headers: &'h HeaderMap, name: &HeaderName, field: &str) -> Result<Op
 }
 
 /// What is no text is no credential either.
-fn text(value: &HeaderValue) -> &str {
+fn header_text(value: &HeaderValue) -> &str {
     value.to_str().unwrap_or("")
 }
 
-fn behind_scheme<'h>(value: &'h HeaderValue, scheme: &str) -> Option<&'h str> {
-    let (given, rest) = text(value).split_once(' ')?;
+fn strip_scheme<'h>(value: &'h HeaderValue, scheme: &str) -> Option<&'h str> {
+    let (given, rest) = header_text(value).split_once(' ')?;
     given.eq_ignore_ascii_case(scheme).then(|| rest.trim())
 }
 
 /// The password of Basic authentication. No response challenges for it, so that browsers neither prompt for it nor send it
 /// on their own.
-fn password(encoded: &str) -> Result<String, Problem> {
+fn basic_password(encoded: &str) -> Result<String, Problem> {
     let decoded = STANDARD.decode(encoded).unwrap_or_default();
     // An API key has no colon; a user name such as `key:orders` may.
     let text = String::from_utf8_lossy(&decoded);
@@ -100,15 +105,15 @@ fn password(encoded: &str) -> Result<String, Problem> {
         })
 }
 
-fn bearer(value: &HeaderValue) -> Result<&str, Problem> {
-    behind_scheme(value, "bearer").ok_or_else(|| {
+fn bearer_token(value: &HeaderValue) -> Result<&str, Problem> {
+    strip_scheme(value, "bearer").ok_or_else(|| {
         let detail = "the header Authorization must be Bearer and a token";
         Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD)
     })
 }
 
 /// The answer to somebody who is not let in.
-fn problem(error: &LoginError) -> Problem {
+fn login_problem(error: &LoginError) -> Problem {
     let unauthorized = |field: &str| Problem::new(ProblemType::Unauthorized, error.to_string()).field(field);
     match error {
         LoginError::Missing | LoginError::Key(_) => unauthorized(API_KEY_FIELD),
@@ -140,8 +145,9 @@ mod tests {
     }
 
     #[test]
-    fn a_request_carries_exactly_one_credential() {
-        let one = |headers: &[(&str, &str)]| shown(&head(headers), false).map_err(|problem| problem.detail);
+    fn request_may_carry_only_one_credential() {
+        let one =
+            |headers: &[(&str, &str)]| extract_credential(&head(headers), false).map_err(|problem| problem.detail);
         assert_eq!(one(&[]), Ok(None));
         assert_eq!(one(&[("x-api-key", "k")]), Ok(Some(Credential::ApiKey("k".into()))));
         for scheme in ["Bearer", "bearer", "BEARER"] {
@@ -156,20 +162,25 @@ mod tests {
             &[("authorization", "Basic dTpw")],
             &[("authorization", "Bearer")],
         ] {
-            let problem = shown(&head(two), false).expect_err("refused");
+            let problem = extract_credential(&head(two), false).expect_err("refused");
             assert_eq!(problem.kind(), Some(ProblemType::Unauthorized), "{two:?}");
         }
     }
 
     #[test]
-    fn a_certificate_and_a_key_at_once_are_refused() {
+    fn certificate_with_api_key_is_rejected() {
         let mut both = head(&[("x-api-key", "k")]);
         both.extensions.insert(PeerCertificates(Arc::new([])));
-        assert!(shown(&both, false).expect_err("refused").detail.contains("exactly one"));
+        assert!(
+            extract_credential(&both, false)
+                .expect_err("refused")
+                .detail
+                .contains("exactly one")
+        );
         let mut alone = head(&[]);
         alone.extensions.insert(PeerCertificates(Arc::new([])));
         assert_eq!(
-            shown(&alone, false),
+            extract_credential(&alone, false),
             Ok(Some(Credential::ClientCertificate(Arc::new([]))))
         );
     }

@@ -10,10 +10,10 @@ use crate::telemetry::metrics::Metrics;
 use crate::telemetry::trace::Trace;
 
 /// A request that takes longer is logged.
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// One request from its header to the header of its answer.
-pub(in crate::http) struct Observed {
+pub(in crate::http) struct RequestObserver {
     method: &'static str,
     /// A pattern of the route table.
     route: &'static str,
@@ -21,14 +21,14 @@ pub(in crate::http) struct Observed {
     trace: Trace,
 }
 
-impl Observed {
+impl RequestObserver {
     /// A request with this header has come.
     pub(in crate::http) fn begin(method: &'static str, route: &'static str, headers: &HeaderMap) -> Self {
         Self {
             method,
             route,
             started: Instant::now(),
-            trace: Trace::of(headers, method, route),
+            trace: Trace::from_headers(headers, method, route),
         }
     }
 
@@ -38,7 +38,7 @@ impl Observed {
     }
 
     /// It ends in `problem`, whatever else happens.
-    pub(in crate::http) fn refused(&self, metrics: &Metrics, problem: &Problem) {
+    pub(in crate::http) fn record_problem(&self, metrics: &Metrics, problem: &Problem) {
         tracing::debug!(
             status = problem.status,
             kind = problem.type_uri,
@@ -55,13 +55,13 @@ impl Observed {
 
     /// It is answered with `response`, which gets the ids. That it `waited` for a change does not make it slow.
     pub(in crate::http) fn end(self, metrics: &Metrics, waited: Duration, response: &mut Response<Body>) {
-        let took = self.started.elapsed().saturating_sub(waited);
+        let elapsed = self.started.elapsed().saturating_sub(waited);
         let status = response.status().as_u16();
-        self.trace.answer(response.headers_mut());
+        self.trace.add_response_headers(response.headers_mut());
         self.trace.span().set("http.response.status_code", i64::from(status));
-        metrics.request(self.method, self.route, status, took);
-        if took >= SLOW {
-            let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
+        metrics.request(self.method, self.route, status, elapsed);
+        if elapsed >= SLOW_REQUEST_THRESHOLD {
+            let took_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
             tracing::warn!(
                 method = self.method,
                 route = self.route,

@@ -7,15 +7,19 @@ use http::{HeaderMap, HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
 use super::{negotiate, reply};
-use crate::http::off_thread;
-use crate::raft::read::Seen;
+use crate::http::run_blocking;
+use crate::raft::read::ReadPoint;
 
 /// 200 with `listing`, and the headers that say how fresh the read was.
-pub(crate) async fn as_of(headers: &HeaderMap, seen: Seen, listing: impl Serialize) -> Result<Response<Body>, Problem> {
+pub(crate) async fn respond(
+    headers: &HeaderMap,
+    read_point: ReadPoint,
+    listing: impl Serialize,
+) -> Result<Response<Body>, Problem> {
     let json = reply::to_json(&listing)?;
     drop(listing);
     let mut response = from_json(headers, json).await?;
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
@@ -23,12 +27,12 @@ pub(crate) async fn as_of(headers: &HeaderMap, seen: Seen, listing: impl Seriali
 pub(crate) async fn from_json(headers: &HeaderMap, json: Vec<u8>) -> Result<Response<Body>, Problem> {
     let mut response = if negotiate::prefers_yaml(headers) {
         // A page can have megabytes.
-        let yaml = off_thread(move || reply::to_yaml(&json)).await??;
+        let yaml = run_blocking(move || reply::to_yaml(&json)).await??;
         let content_type = HeaderValue::from_static(Representation::Yaml.media_type());
         reply::with_body(StatusCode::OK, content_type, yaml)
     } else {
         reply::with_body(StatusCode::OK, reply::JSON, json)
     };
-    reply::mark_negotiated(&mut response);
+    reply::set_vary_accept(&mut response);
     Ok(response)
 }

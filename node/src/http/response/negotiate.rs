@@ -1,5 +1,6 @@
 //! Which representation of a value a client gets, and whether it needs one at all.
 
+pub use crate::compat::http_response_negotiate::*;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::{Representation, ViewRepresentation};
 use confman_core::digest::Digest;
@@ -11,23 +12,23 @@ use http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 
 /// The form of a value that the client prefers.
 pub fn representation(headers: &HeaderMap) -> Result<Representation, Problem> {
-    best(headers, Representation::ALL, Representation::media_type)
+    select_media_type(headers, Representation::ALL, Representation::media_type)
 }
 
 /// The form of all the values of a namespace that the client prefers.
 pub fn view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
-    best(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
+    select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
 
 /// True if the client prefers YAML to JSON. One that accepts neither gets JSON rather than 406, because released
 /// clients rely on listings that ignore `Accept`.
 pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
     let candidates = [Representation::Json, Representation::Yaml];
-    best(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)
+    select_media_type(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)
 }
 
 /// Refuses bytes as text.
-pub fn refuse_unsuited(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
+pub fn check_representable(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
     match (representation, value_type) {
         (Representation::Text, ValueType::Binary) => {
             let detail = "the value is binary and has no text form";
@@ -48,7 +49,7 @@ pub fn refuse_unsuited(representation: Representation, value_type: ValueType) ->
 }
 
 /// The candidate with the best quality, the earlier one of equals; 406 with the list of them if none is accepted.
-fn best<T: Copy, const N: usize>(
+fn select_media_type<T: Copy, const N: usize>(
     headers: &HeaderMap,
     candidates: [T; N],
     media_type: impl Fn(T) -> &'static str,
@@ -68,11 +69,11 @@ fn best<T: Copy, const N: usize>(
     {
         return Ok(named);
     }
-    let judged = candidates
+    let ranked = candidates
         .into_iter()
         .rev()
         .map(|candidate| (quality(&accept, media_type(candidate)), candidate));
-    let acceptable = judged.filter(|(quality, _)| *quality > 0);
+    let acceptable = ranked.filter(|(quality, _)| *quality > 0);
     let best = acceptable
         .max_by_key(|(quality, _)| *quality)
         .map(|(_, candidate)| candidate);
@@ -93,25 +94,25 @@ fn essence(media_type: &str) -> &str {
 }
 
 /// Names under which clients also ask for YAML; RFC 9512 registers the first.
-const YAML_NAMES: [&str; 3] = ["application/yaml", "application/x-yaml", "text/yaml"];
+const YAML_MEDIA_TYPES: [&str; 3] = ["application/yaml", "application/x-yaml", "text/yaml"];
 
 /// Refuses a client that does not take `media_type`.
 pub fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result<(), Problem> {
-    best(headers, [media_type], |only| only).map(drop)
+    select_media_type(headers, [media_type], |only| only).map(drop)
 }
 
 /// Quality of `media_type` in thousandths (RFC 9110 section 12.5.1): the most specific range decides.
 fn quality(accept: &str, media_type: &str) -> u32 {
     let bare = essence(media_type);
     let group = bare.split('/').next().unwrap_or(bare);
-    let is_yaml = |name: &str| YAML_NAMES.iter().any(|known| known.eq_ignore_ascii_case(name));
+    let is_yaml = |name: &str| YAML_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name));
     let mut best = (0, 0);
     for range in accept.split(',') {
         let mut parts = range.split(';').map(str::trim);
         let name = parts.next().unwrap_or("");
         let specificity = if name.eq_ignore_ascii_case(bare) {
             4
-        } else if bare == YAML_NAMES[0] && is_yaml(name) {
+        } else if bare == YAML_MEDIA_TYPES[0] && is_yaml(name) {
             3
         } else if name
             .strip_suffix("/*")
@@ -123,7 +124,7 @@ fn quality(accept: &str, media_type: &str) -> u32 {
         } else {
             continue;
         };
-        let weight = parts.find_map(weight_of).map_or(1000, thousandths);
+        let weight = parts.find_map(quality_parameter).map_or(1000, parse_thousandths);
         if specificity > best.0 {
             best = (specificity, weight);
         }
@@ -132,12 +133,12 @@ fn quality(accept: &str, media_type: &str) -> u32 {
 }
 
 /// What is behind `q=` in a parameter.
-fn weight_of(parameter: &str) -> Option<&str> {
+fn quality_parameter(parameter: &str) -> Option<&str> {
     let (name, weight) = parameter.split_once('=')?;
     name.trim().eq_ignore_ascii_case("q").then(|| weight.trim())
 }
 
-fn thousandths(text: &str) -> u32 {
+fn parse_thousandths(text: &str) -> u32 {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits: String = fraction.chars().chain("000".chars()).take(3).collect();
     match (whole, digits.parse::<u32>()) {
@@ -148,7 +149,7 @@ fn thousandths(text: &str) -> u32 {
 }
 
 /// True if `If-None-Match` names `digest`.
-pub fn is_known(headers: &HeaderMap, digest: &Digest) -> bool {
+pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
     let Some(first) = headers.get(IF_NONE_MATCH) else {
         return false;
     };
@@ -166,7 +167,7 @@ pub fn is_known(headers: &HeaderMap, digest: &Digest) -> bool {
 
 /// What `If-Match` or `If-None-Match` asks of a write (RFC 9110, section 13.1).
 pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
-    let wrong = |name: &'static str, limit: &'static str| {
+    let invalid = |name: &'static str, limit: &'static str| {
         let detail = format!("{name} of a write must be {limit}");
         Problem::new(ProblemType::InvalidParameter, detail)
             .field(name)
@@ -185,15 +186,15 @@ pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
             .and_then(|tag| tag.strip_suffix('"'))
             .and_then(|tag| Digest::parse(tag).ok())
             .map(Precondition::Digest)
-            .ok_or_else(|| wrong("If-Match", "* or one \"sha256:<64 hex digits>\"")),
+            .ok_or_else(|| invalid("If-Match", "* or one \"sha256:<64 hex digits>\"")),
         (None, Some(tag)) if tag == "*" => Ok(Precondition::Absent),
-        (None | Some(_), Some(_)) => Err(wrong("If-None-Match", "* and without If-Match")),
+        (None | Some(_), Some(_)) => Err(invalid("If-None-Match", "* and without If-Match")),
     }
 }
 
 /// The revision that `If-Match` or `If-None-Match: *` asks for, of what is tagged by revisions.
 pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
-    let wrong = |name: &'static str| {
+    let invalid = |name: &'static str| {
         let limit = "one \"<revision>\", or If-None-Match: *";
         let problem = Problem::new(ProblemType::InvalidParameter, format!("{name} must be {limit}"));
         problem.field(name).limit(limit)
@@ -203,10 +204,10 @@ pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
         (Some(tag), None) => {
             let text = tag.to_str().ok().map(str::trim);
             let number = text.and_then(|tag| tag.strip_prefix('"')?.strip_suffix('"')?.parse().ok());
-            number.map(Some).ok_or_else(|| wrong("If-Match"))
+            number.map(Some).ok_or_else(|| invalid("If-Match"))
         }
         (None, Some(tag)) if tag.as_bytes() == b"*" => Ok(Some(0)),
-        (_, Some(_)) => Err(wrong("If-None-Match")),
+        (_, Some(_)) => Err(invalid("If-None-Match")),
     }
 }
 
@@ -227,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_quality_wins_and_ties_are_json() {
+    fn highest_quality_wins_and_ties_prefer_json() {
         assert_eq!(accepted("*/*"), Some(Representation::Json));
         assert_eq!(accepted("application/json"), Some(Representation::Json));
         assert_eq!(accepted("text/plain"), Some(Representation::Text));
@@ -258,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_lists_what_there_is() {
+    fn not_acceptable_lists_available_media_types() {
         let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static("image/png"))]);
         let problem = representation(&headers).expect_err("no such representation");
         let offered = "application/json, application/yaml, text/plain, application/octet-stream";
@@ -272,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn several_lines_are_one_list() {
+    fn multiple_accept_headers_are_combined() {
         let mut headers = HeaderMap::new();
         headers.append(ACCEPT, HeaderValue::from_static("text/x-dotenv;q=0.5"));
         headers.append(ACCEPT, HeaderValue::from_static("text/x-java-properties"));
@@ -280,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_view_is_json_unless_something_else_is_wanted() {
+    fn view_format_defaults_to_json() {
         let accepted = |accept| {
             let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))]);
             view_representation(&headers).ok()
@@ -293,16 +294,16 @@ mod tests {
     }
 
     #[test]
-    fn a_known_digest_is_found_in_a_list_and_weak_tags_count() {
+    fn if_none_match_accepts_lists_and_weak_tags() {
         let digest = Digest::of(b"x");
-        let known = |text: &str| {
+        let is_match = |text: &str| {
             let headers = HeaderMap::from_iter([(IF_NONE_MATCH, HeaderValue::try_from(text).expect("a header"))]);
-            is_known(&headers, &digest)
+            is_not_modified(&headers, &digest)
         };
-        assert!(known(&etag(&digest)));
-        assert!(known(&format!("\"other\", W/{}", etag(&digest))));
-        assert!(known("*"));
-        assert!(!known("\"other\""));
-        assert!(!known(&digest.to_string()), "without quotes it is no tag");
+        assert!(is_match(&etag(&digest)));
+        assert!(is_match(&format!("\"other\", W/{}", etag(&digest))));
+        assert!(is_match("*"));
+        assert!(!is_match("\"other\""));
+        assert!(!is_match(&digest.to_string()), "without quotes it is no tag");
     }
 }

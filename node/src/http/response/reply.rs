@@ -13,7 +13,8 @@ use http::{HeaderName, HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
 use super::negotiate;
-use crate::raft::read::Seen;
+pub use crate::compat::http_response_reply::*;
+use crate::raft::read::ReadPoint;
 
 /// Version number of the value in the answer.
 pub const VERSION: HeaderName = HeaderName::from_static("confman-version");
@@ -28,7 +29,7 @@ pub const DEPRECATED: HeaderName = HeaderName::from_static("confman-deprecated")
 pub const AGE: HeaderName = HeaderName::from_static("confman-age-ms");
 
 /// Lines that the header of an answer has room for from the beginning: as many as a value has.
-const HEADER_LINES: usize = 11;
+const HEADER_CAPACITY: usize = 11;
 
 /// What was read is for this caller only, and may have changed the next moment.
 const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
@@ -45,7 +46,7 @@ pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -
 pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
-    response.headers_mut().reserve(HEADER_LINES);
+    response.headers_mut().reserve(HEADER_CAPACITY);
     response.headers_mut().insert(CONTENT_TYPE, content_type);
     response
 }
@@ -78,57 +79,57 @@ pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
 }
 
 /// The answer where a command came to something that it cannot come to.
-pub fn unexpected(outcome: &Outcome) -> Problem {
+pub fn unexpected_outcome(outcome: &Outcome) -> Problem {
     tracing::error!(?outcome, "the state machine answered something else than was asked");
     Problem::new(ProblemType::Internal, "the state machine answered something else")
 }
 
 /// The entity tag of what is in the answer.
-pub fn mark_tag(response: &mut Response<Body>, tag: String) {
+pub fn set_etag(response: &mut Response<Body>, tag: String) {
     if let Ok(tag) = HeaderValue::try_from(tag) {
         response.headers_mut().insert(ETAG, tag);
     }
 }
 
 /// Tag and number of a published value, and that the answer depends on what is accepted.
-pub fn mark_value(response: &mut Response<Body>, number: u64, digest: &Digest) {
-    mark_tag(response, negotiate::etag(digest));
+pub fn set_value_headers(response: &mut Response<Body>, number: u64, digest: &Digest) {
+    set_etag(response, negotiate::etag(digest));
     response.headers_mut().insert(VERSION, HeaderValue::from(number));
-    mark_negotiated(response);
+    set_vary_accept(response);
 }
 
 /// Tells caches that the response depends on `Accept`.
-pub(crate) fn mark_negotiated(response: &mut Response<Body>) {
+pub(crate) fn set_vary_accept(response: &mut Response<Body>) {
     response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
 }
 
 /// Says that nobody on the way may keep the answer: there is a secret in it.
-pub fn mark_secret(response: &mut Response<Body>) {
+pub fn set_no_store(response: &mut Response<Body>) {
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
 }
 
 /// Says how fresh the answer is, and that shared caches must leave it alone: HTTP keeps them from answers to `Authorization`
 /// only, not from those to an API key.
-pub fn mark_seen(response: &mut Response<Body>, seen: Seen) {
+pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
     let headers = response.headers_mut();
     headers.entry(CACHE_CONTROL).or_insert(PRIVATE);
-    headers.insert(INDEX, HeaderValue::from(seen.index));
-    if let Some(age) = seen.age {
+    headers.insert(INDEX, HeaderValue::from(read_point.index));
+    if let Some(age) = read_point.age {
         let millis = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         headers.insert(AGE, HeaderValue::from(millis));
     }
 }
 
 /// Says that the value should have been replaced at `since`.
-pub fn mark_rotation_due(response: &mut Response<Body>, since: Timestamp) {
+pub fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
         response.headers_mut().insert(ROTATION_DUE, since);
     }
 }
 
 /// Says what to use instead of the key in the answer.
-pub fn mark_deprecated(response: &mut Response<Body>, advice: &str) {
+pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     let mut text = String::with_capacity(advice.len());
     for byte in advice.bytes() {
         match byte {
@@ -170,9 +171,9 @@ pub fn problem(problem: &Problem) -> Response<Body> {
 }
 
 /// [`json`], with the headers that say how fresh the read was.
-pub(crate) fn json_as_of(seen: Seen, value: &impl Serialize) -> Result<Response<Body>, Problem> {
+pub(crate) fn json_with_freshness(read_point: ReadPoint, value: &impl Serialize) -> Result<Response<Body>, Problem> {
     let mut response = json(value)?;
-    mark_seen(&mut response, seen);
+    set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
@@ -181,10 +182,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn advice_is_readable_in_a_header_and_breaks_no_line() {
+    fn deprecation_header_escapes_non_printable_bytes() {
         let marked = |advice| {
             let mut response = not_modified();
-            mark_deprecated(&mut response, advice);
+            set_deprecated(&mut response, advice);
             response.headers()[DEPRECATED].to_str().expect("ASCII").to_owned()
         };
         assert_eq!(marked("use timeout"), "use timeout");

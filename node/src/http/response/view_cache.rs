@@ -18,7 +18,7 @@ use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use tokio::sync::Semaphore;
 
 /// Memory of an entry besides its body.
-const ENTRY_BYTES: usize = 512;
+const ENTRY_OVERHEAD_BYTES: usize = 512;
 /// A smaller body fits one packet anyway.
 const MIN_COMPRESSED_BYTES: usize = 1024;
 
@@ -36,7 +36,7 @@ pub(crate) struct ViewKey {
 
 /// A view, or one page of it.
 #[derive(Debug)]
-pub(crate) struct Rendered {
+pub(crate) struct RenderedView {
     pub(crate) body: Bytes,
     pub(crate) is_gzip: bool,
     pub(crate) has_secrets: bool,
@@ -44,7 +44,7 @@ pub(crate) struct Rendered {
     pub(crate) revision: u64,
 }
 
-impl Rendered {
+impl RenderedView {
     /// Compresses it, unless it is small or has secrets: their size would leak to whoever can add values beside them.
     pub(crate) fn compressed(self) -> Self {
         if self.has_secrets || self.body.len() < MIN_COMPRESSED_BYTES {
@@ -63,20 +63,20 @@ impl Rendered {
 }
 
 /// A view, or why the format cannot show it. That is cached too: a thousand pods would each render it to be refused.
-pub(crate) type Cached = Arc<Result<Rendered, Problem>>;
+pub(crate) type CachedView = Arc<Result<RenderedView, Problem>>;
 
 #[derive(Clone)]
-struct ByBytes;
+struct SizeWeighter;
 
-impl Weighter<ViewKey, Cached> for ByBytes {
-    fn weight(&self, _: &ViewKey, view: &Cached) -> u64 {
-        (ENTRY_BYTES + view.as_ref().as_ref().map_or(0, |view| view.body.len())) as u64
+impl Weighter<ViewKey, CachedView> for SizeWeighter {
+    fn weight(&self, _: &ViewKey, view: &CachedView) -> u64 {
+        (ENTRY_OVERHEAD_BYTES + view.as_ref().as_ref().map_or(0, |view| view.body.len())) as u64
     }
 }
 
 /// The cache of a node.
 pub struct ViewCache {
-    views: Cache<ViewKey, Cached, ByBytes>,
+    views: Cache<ViewKey, CachedView, SizeWeighter>,
     /// By namespace: an applied log index, and the revision of its view at that index.
     revisions: Cache<NamespacePath, (u64, u64)>,
     /// Bounds the memory of views that are being rendered.
@@ -94,11 +94,11 @@ impl ViewCache {
             .weight_capacity(bytes as u64)
             .build();
         let views = options.map_or_else(
-            |_| Cache::with_weighter(items, bytes as u64, ByBytes),
+            |_| Cache::with_weighter(items, bytes as u64, SizeWeighter),
             |options| {
                 Cache::with_options(
                     options,
-                    ByBytes,
+                    SizeWeighter,
                     DefaultHashBuilder::default(),
                     DefaultLifecycle::default(),
                 )
@@ -127,7 +127,7 @@ impl ViewCache {
         Ok(revision)
     }
 
-    pub(crate) fn get(&self, key: &ViewKey) -> Option<Cached> {
+    pub(crate) fn get(&self, key: &ViewKey) -> Option<CachedView> {
         self.views.get(key)
     }
 
@@ -135,10 +135,10 @@ impl ViewCache {
     pub(crate) async fn get_or_render(
         &self,
         key: &ViewKey,
-        render: impl Future<Output = Result<Rendered, Problem>>,
-    ) -> Result<Cached, Problem> {
+        render: impl Future<Output = Result<RenderedView, Problem>>,
+    ) -> Result<CachedView, Problem> {
         let rendering = async {
-            let _turn = self.renderers.acquire().await;
+            let _permit = self.renderers.acquire().await;
             match render.await {
                 Err(problem) if problem.kind() != Some(ProblemType::NotAcceptable) => Err(problem),
                 rendered => Ok(Arc::new(rendered)),
@@ -163,8 +163,8 @@ mod tests {
         }
     }
 
-    fn view(bytes: usize) -> Rendered {
-        Rendered {
+    fn view(bytes: usize) -> RenderedView {
+        RenderedView {
             body: vec![b'x'; bytes].into(),
             is_gzip: false,
             has_secrets: false,
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn concurrent_misses_render_once_and_a_fault_is_not_shared() {
+    async fn concurrent_misses_share_render_but_not_errors() {
         let (cache, renders, key) = (ViewCache::new(1 << 20), AtomicUsize::new(0), key(1));
         let render = async || {
             tokio::task::yield_now().await;
@@ -182,13 +182,13 @@ mod tests {
                 _ => Ok(view(10)),
             }
         };
-        let answers = futures::future::join_all((0..100).map(|_| cache.get_or_render(&key, render()))).await;
-        assert_eq!(answers.iter().filter(|answer| answer.is_ok()).count(), 99);
+        let results = futures::future::join_all((0..100).map(|_| cache.get_or_render(&key, render()))).await;
+        assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 99);
         assert_eq!(renders.into_inner(), 2);
     }
 
     #[tokio::test]
-    async fn it_stays_within_its_bytes_and_serves_what_does_not_fit() {
+    async fn cache_respects_capacity_and_serves_oversized_views() {
         let cache = ViewCache::new(1 << 20);
         for (number, bytes) in (0..100).zip([100 << 10, 2 << 20].into_iter().cycle()) {
             let served = cache.get_or_render(&key(number), async { Ok(view(bytes)) }).await;

@@ -15,23 +15,23 @@ use http::{Response, StatusCode};
 use openraft::async_runtime::WatchReceiver as _;
 
 use super::write;
-use super::write::Incoming;
+use super::write::IncomingWrite;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, not_found};
+use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
-use crate::raft::membership::{Changed, MembershipError};
+use crate::raft::membership::{MembershipError, MembershipOutcome};
 use crate::raft::wire::MembershipAsk;
 
 /// How long an answer waits for a snapshot; a large one goes on behind it.
-const SNAPSHOT_WAIT: Duration = Duration::from_secs(5);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Every member, with what it says of itself.
-pub async fn status(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+pub async fn status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let state = app.reader.state();
-    write::check(
+    write::authorize(
         &state.namespaces(),
-        call.actor()?,
+        ctx.actor()?,
         (Action::Govern, &NamespacePath::root()),
     )?;
     let cluster = state.cluster().ok_or_else(not_found)?;
@@ -39,9 +39,9 @@ pub async fn status(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 }
 
 /// Adds or removes one member. 202 while a new one catches up; asked again, it says how far that is.
-pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    check_now(app, call).await?;
-    let incoming = begin(app, call, body).await?;
+pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    sync_roles(app, ctx).await?;
+    let incoming = begin(app, ctx, body).await?;
     let change = body::parse_request(&incoming.bytes)?;
     change_members(app, change, &incoming.actor.principal).await
 }
@@ -52,14 +52,14 @@ pub(super) async fn change_members(
     MembershipBody { add, remove }: MembershipBody,
     by: &Principal,
 ) -> Result<Response<Body>, Problem> {
-    let ask = add
+    let change = add
         .map(MembershipAsk::Add)
         .or_else(|| parse_node_id(&remove?).map(MembershipAsk::Remove));
-    let ask = ask.ok_or_else(|| Problem::new(ProblemType::Internal, "the body was not validated"))?;
-    let (status, state, id) = match ask_leader(app, &ask, by).await? {
-        Changed::Learner(id) => (StatusCode::ACCEPTED, MembershipState::Learner, id),
-        Changed::Voter(id) | Changed::Leads(id) => (StatusCode::OK, MembershipState::Voter, id),
-        Changed::Removed(id) => (StatusCode::OK, MembershipState::Removed, id),
+    let change = change.ok_or_else(|| Problem::new(ProblemType::Internal, "the body was not validated"))?;
+    let (status, state, id) = match send_to_leader(app, &change, by).await? {
+        MembershipOutcome::Learner(id) => (StatusCode::ACCEPTED, MembershipState::Learner, id),
+        MembershipOutcome::Voter(id) | MembershipOutcome::Leads(id) => (StatusCode::OK, MembershipState::Voter, id),
+        MembershipOutcome::Removed(id) => (StatusCode::OK, MembershipState::Removed, id),
     };
     let mut response = reply::json(&MembershipView {
         node_id: id.to_string(),
@@ -70,34 +70,35 @@ pub(super) async fn change_members(
 }
 
 /// Hands the leadership over.
-pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    check_now(app, call).await?;
-    let incoming = begin(app, call, body).await?;
+pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    sync_roles(app, ctx).await?;
+    let incoming = begin(app, ctx, body).await?;
     let transfer = if incoming.bytes.is_empty() {
         TransferBody::default()
     } else {
         body::parse_request(&incoming.bytes)?
     };
-    hand_over(app, transfer, &incoming.actor.principal).await
+    request_leader_transfer(app, transfer, &incoming.actor.principal).await
 }
 
 /// Has the leader hand over for `by`, who may ask for it.
-pub(super) async fn hand_over(
+pub(super) async fn request_leader_transfer(
     app: &App,
     TransferBody { to }: TransferBody,
     by: &Principal,
 ) -> Result<Response<Body>, Problem> {
     let to = to.as_deref().and_then(parse_node_id);
-    match ask_leader(app, &MembershipAsk::Transfer(to.unwrap_or(0)), by).await? {
-        Changed::Leads(id) | Changed::Voter(id) | Changed::Learner(id) | Changed::Removed(id) => {
-            reply::json(&LeaderView { leader: id.to_string() })
-        }
+    match send_to_leader(app, &MembershipAsk::Transfer(to.unwrap_or(0)), by).await? {
+        MembershipOutcome::Leads(id)
+        | MembershipOutcome::Voter(id)
+        | MembershipOutcome::Learner(id)
+        | MembershipOutcome::Removed(id) => reply::json(&LeaderView { leader: id.to_string() }),
     }
 }
 
 /// Takes a snapshot of this node, up to what it has applied now.
-pub async fn take_snapshot(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let incoming = begin(app, call, body).await?;
+pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let incoming = begin(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a snapshot");
     // The metrics of Raft may lag behind the state.
     let applied = app.reader.state().applied().map_or(0, |position| position.index);
@@ -106,11 +107,11 @@ pub async fn take_snapshot(app: &App, call: &Call, body: Body) -> Result<Respons
         Problem::new(ProblemType::Internal, "the node failed; its log says why")
     };
     app.raft.trigger().snapshot().await.map_err(|error| failed(&error))?;
-    let taken = app.raft.wait(Some(SNAPSHOT_WAIT));
-    let taken = taken
+    let wait = app.raft.wait(Some(SNAPSHOT_TIMEOUT));
+    let wait = wait
         .metrics(move |metrics| index_of(metrics.snapshot) >= applied, "the snapshot")
         .await;
-    if app.room.here_is_short() {
+    if app.room.is_low_locally() {
         // What is kept for members that lag is worth less than writes: they get the snapshot. Raft purges nothing beyond that.
         app.raft
             .trigger()
@@ -118,7 +119,7 @@ pub async fn take_snapshot(app: &App, call: &Call, body: Body) -> Result<Respons
             .await
             .map_err(|error| failed(&error))?;
     }
-    let status = if taken.is_ok() {
+    let status = if wait.is_ok() {
         StatusCode::OK
     } else {
         StatusCode::ACCEPTED
@@ -136,25 +137,28 @@ fn index_of(log_id: Option<LogId>) -> u64 {
 }
 
 /// That the caller is an admin of `/` now: no rule decides about these calls in the log.
-pub(super) async fn check_now(app: &App, call: &Call) -> Result<(), Problem> {
-    call.actor()?;
-    app.caught_up().await.map(drop)
+pub(super) async fn sync_roles(app: &App, ctx: &RequestContext) -> Result<(), Problem> {
+    ctx.actor()?;
+    app.read_barrier().await.map(drop)
 }
 
 /// Reads the call of an admin of `/`, whose body is JSON if it has one.
-pub(super) async fn begin(app: &App, call: &Call, body: Body) -> Result<Incoming, Problem> {
-    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
+pub(super) async fn begin(app: &App, ctx: &RequestContext, body: Body) -> Result<IncomingWrite, Problem> {
+    let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
     if !incoming.bytes.is_empty() {
-        body::expect_json(call.headers())?;
+        body::expect_json(ctx.headers())?;
     }
     Ok(incoming)
 }
 
-async fn ask_leader(app: &App, ask: &MembershipAsk, by: &Principal) -> Result<Changed, Problem> {
-    app.membership.change(ask, by).await.map_err(|error| problem(&error))
+async fn send_to_leader(app: &App, change: &MembershipAsk, by: &Principal) -> Result<MembershipOutcome, Problem> {
+    app.membership
+        .change(change, by)
+        .await
+        .map_err(|error| membership_problem(&error))
 }
 
-fn problem(error: &MembershipError) -> Problem {
+fn membership_problem(error: &MembershipError) -> Problem {
     let kind = match error {
         MembershipError::NoLeader => ProblemType::NoLeader,
         MembershipError::Refused(_) => ProblemType::Conflict,

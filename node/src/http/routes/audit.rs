@@ -18,48 +18,48 @@ use confman_core::audit::AuditEvent;
 use confman_store::{AuditPosition, AuditRange, FilterAction, Order};
 use http::Response;
 
-use self::filter::Filter;
-use crate::auth::access::{Namespaces, layers, may};
+use self::filter::AuditFilter;
+use crate::auth::access::{Namespaces, is_allowed, layers};
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 
 /// One page of events, without those that the query does not ask for and those of namespaces that the caller may not
 /// read; or the export.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::strip_route_prefix(call.path(), call.route.prefix()))?;
-    let filter = Filter::of(call)?;
-    let order = match call.parameter("order") {
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let namespace = target::namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
+    let filter = AuditFilter::from_query(ctx)?;
+    let order = match ctx.parameter("order") {
         None | Some("newest") => Order::NewestFirst,
         Some("oldest") => Order::OldestFirst,
         Some(_) => return Err(bad_parameter("order", "must be newest or oldest")),
     };
-    let limit = call.page_limit()?;
-    let range = range_of(call, order, limit)?;
-    let exported = export::is_wanted(call)?;
-    let with_values = call.flag("values")?;
-    let actor = call.actor()?.clone();
+    let limit = ctx.page_limit()?;
+    let range = page_range(ctx, order, limit)?;
+    let is_export = export::is_requested(ctx)?;
+    let with_values = ctx.flag("values")?;
+    let actor = ctx.actor()?.clone();
     let may_read = |namespaces: &Namespaces| {
-        namespaces.contains_key(&namespace) && may(namespaces, &actor, Action::ReadPublished, &namespace)
+        namespaces.contains_key(&namespace) && is_allowed(namespaces, &actor, Action::ReadPublished, &namespace)
     };
-    let seen = app.fresh_for(call, may_read).await?;
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let namespaces = app.reader.state().namespaces();
     if !may_read(&namespaces) {
         let detail = "the path names no namespace that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail));
     }
     let is_readable =
-        move |event: &AuditEvent| may(&namespaces, &actor, Action::ReadPublished, &event.resource.namespace);
-    let mut response = if exported {
-        let subject = export::Subject {
+        move |event: &AuditEvent| is_allowed(&namespaces, &actor, Action::ReadPublished, &event.resource.namespace);
+    let mut response = if is_export {
+        let scope = export::ExportScope {
             namespace,
             filtered: !filter.is_empty(),
             is_visible: Box::new(move |event| filter.matches(event) && is_readable(event)),
         };
-        export::export(app, subject).await?
+        export::export(app, scope).await?
     } else {
-        let page = app.list(move |view| {
+        let page = app.read_blocking(move |view| {
             // An ancestor's event is listed only if it changed this view. Who cannot read the ancestor may see it unless the
             // namespace has been created again or has stopped inheriting since.
             let created_at = view.namespaces().get(&namespace).map(|it| it.created_at);
@@ -78,24 +78,24 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         let page = page.await?;
         let json = if with_values {
             let page = values::add(app, page).await?;
-            reply::to_json(&page_view(call, limit, page.items, page.next))?
+            reply::to_json(&page_view(ctx, limit, page.items, page.next))?
         } else {
             let items = page.items.into_iter().map(AuditEventView).collect();
-            reply::to_json(&page_view(call, limit, items, page.next))?
+            reply::to_json(&page_view(ctx, limit, items, page.next))?
         };
-        listing::from_json(call.headers(), json).await?
+        listing::from_json(ctx.headers(), json).await?
     };
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
-fn page_view<T>(call: &Call, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {
-    let next_cursor = next.map(|AuditPosition { index, seq }| cursor::encode(call, &format!("{index}.{seq}")));
+fn page_view<T>(ctx: &RequestContext, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {
+    let next_cursor = next.map(|AuditPosition { index, seq }| cursor::encode(ctx, &format!("{index}.{seq}")));
     Page::new(items, limit, next_cursor)
 }
 
-fn range_of(call: &Call, order: Order, limit: usize) -> Result<AuditRange, Problem> {
-    let last = cursor::decode(call)?.map(|text| position(&text)).transpose()?;
+fn page_range(ctx: &RequestContext, order: Order, limit: usize) -> Result<AuditRange, Problem> {
+    let last = cursor::decode(ctx)?.map(|text| parse_position(&text)).transpose()?;
     let (from, to) = match (last, order) {
         (None, _) => (Bound::Unbounded, Bound::Unbounded),
         (Some(last), Order::OldestFirst) => (Bound::Excluded(last), Bound::Unbounded),
@@ -110,12 +110,12 @@ fn range_of(call: &Call, order: Order, limit: usize) -> Result<AuditRange, Probl
     })
 }
 
-fn position(text: &str) -> Result<AuditPosition, Problem> {
+fn parse_position(text: &str) -> Result<AuditPosition, Problem> {
     let parsed = text.split_once('.').and_then(|(index, seq)| {
         Some(AuditPosition {
             index: index.parse().ok()?,
             seq: seq.parse().ok()?,
         })
     });
-    parsed.ok_or_else(cursor::foreign)
+    parsed.ok_or_else(cursor::invalid_cursor)
 }

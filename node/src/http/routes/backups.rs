@@ -10,41 +10,46 @@ use http::Response;
 
 use super::{admin, write};
 use crate::http::App;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 use crate::http::response::{listing, reply};
-use crate::tasks::backup::TakeError;
+use crate::tasks::backup::TakeBackupError;
 
 /// Takes one, and answers once it is complete. It is taken to its end also when the caller is gone.
-pub async fn take(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    admin::check_now(app, call).await?;
-    let incoming = admin::begin(app, call, body).await?;
+pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    admin::sync_roles(app, ctx).await?;
+    let incoming = admin::begin(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a backup");
     let backups = app.backups.clone();
-    let taken = tokio::spawn(async move { backups.take().await }).await;
-    let taken = taken.map_err(|_| TakeError::Stopping).and_then(|taken| taken);
-    reply::json(&taken.map_err(|error| problem(&error))?)
+    let result = tokio::spawn(async move { backups.take().await }).await;
+    let result = result.map_err(|_| TakeBackupError::Stopping).and_then(|result| result);
+    reply::json(&result.map_err(|error| backup_problem(&error))?)
 }
 
 /// Every complete one; none where there is no place for them.
-pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    write::check(
+pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    write::authorize(
         &app.reader.state().namespaces(),
-        call.actor()?,
+        ctx.actor()?,
         (Action::Govern, &NamespacePath::root()),
     )?;
     let items = match app.backups.list().await {
         Ok(items) => items,
-        Err(TakeError::NoDestination) => Vec::new(),
-        Err(error) => return Err(problem(&error)),
+        Err(TakeBackupError::NoDestination) => Vec::new(),
+        Err(error) => return Err(backup_problem(&error)),
     };
-    listing::from_json(call.headers(), reply::to_json(&BackupsView { items })?).await
+    listing::from_json(ctx.headers(), reply::to_json(&BackupsView { items })?).await
 }
 
-fn problem(error: &TakeError) -> Problem {
+fn backup_problem(error: &TakeBackupError) -> Problem {
     match error {
-        TakeError::NoDestination | TakeError::Busy => Problem::new(ProblemType::Conflict, error.to_string()),
-        TakeError::NotInitialised => Problem::new(ProblemType::NotInitialised, error.to_string()),
-        TakeError::Source(_) | TakeError::Damaged { .. } | TakeError::Destination(_) | TakeError::Stopping => {
+        TakeBackupError::NoDestination | TakeBackupError::Busy => {
+            Problem::new(ProblemType::Conflict, error.to_string())
+        }
+        TakeBackupError::NotInitialised => Problem::new(ProblemType::NotInitialised, error.to_string()),
+        TakeBackupError::Source(_)
+        | TakeBackupError::Damaged { .. }
+        | TakeBackupError::Destination(_)
+        | TakeBackupError::Stopping => {
             tracing::error!(error = %with_causes(error), "no backup can be taken");
             Problem::new(
                 ProblemType::Internal,

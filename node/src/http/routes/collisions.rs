@@ -42,8 +42,8 @@ fn live_since(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey
     for layer in layers {
         let live = view.live_head(layer, key)?.map_or(0, |head| head.number);
         for number in (1..=live).rev() {
-            let kept = view.version(layer, key, number)?;
-            let Some(version) = kept.filter(|version| version.value.is_some()) else {
+            let retained = view.version(layer, key, number)?;
+            let Some(version) = retained.filter(|version| version.value.is_some()) else {
                 break;
             };
             since = since.min(version.position.index);

@@ -7,14 +7,14 @@ use http::Response;
 
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 
 /// Compares digests, linearizable.
-pub async fn compare(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let CompareValues { namespace, expected } = body::read_json(call, body).await?;
-    app.caught_up().await?;
-    let compared = app.list(move |view| {
+pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let CompareValues { namespace, expected } = body::read_json(ctx, body).await?;
+    app.read_barrier().await?;
+    let compared = app.read_blocking(move |view| {
         let mut differing = Vec::new();
         for (key, digest) in expected {
             if view.live(&namespace, &key)?.and_then(|live| live.digest) != digest {

@@ -23,15 +23,15 @@ use super::write;
 use crate::auth::access::Namespaces;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, bad_parameter, not_found, refuse_parameters, storage_problem};
-use crate::http::extract::named::{Named, Target};
+use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters, storage_problem};
+use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
-use crate::raft::read::Seen;
+use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/config";
 
 /// What a read waits for a change of: the keys of a namespace, or one of them.
-pub(super) struct Subject {
+pub(super) struct PollTarget {
     /// The namespace.
     pub(super) namespace: NamespacePath,
     /// The key.
@@ -39,16 +39,16 @@ pub(super) struct Subject {
 }
 
 /// What the path of `call` names for its caller, now; none if nothing that they may read.
-pub(super) fn subject(app: &App, call: &Call) -> Result<Option<Subject>, Problem> {
-    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
+pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<PollTarget>, Problem> {
+    let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let namespaces = app.reader.state().namespaces();
-    let named = target.resolve(&namespaces, call.actor()?, Action::ReadPublished);
-    Ok(named.map(|named| match named {
-        Named::Namespace(namespace) => Subject {
+    let resolved = target.resolve(&namespaces, ctx.actor()?, Action::ReadPublished);
+    Ok(resolved.map(|resolved| match resolved {
+        ResolvedTarget::Namespace(namespace) => PollTarget {
             namespace: namespace.clone(),
             key: None,
         },
-        Named::Key(KeyTarget { namespace, key }) => Subject {
+        ResolvedTarget::Key(KeyTarget { namespace, key }) => PollTarget {
             namespace: namespace.clone(),
             key: Some(key.clone()),
         },
@@ -56,34 +56,43 @@ pub(super) fn subject(app: &App, call: &Call) -> Result<Option<Subject>, Problem
 }
 
 /// A key's value, or a namespace's keys: whichever the path names. What may not be read does not exist.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     // Malformed paths are refused before anything waits.
-    let path = target::strip_route_prefix(call.path(), PREFIX);
+    let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (target, wants_meta) = match target::suffixed_key(path, meta::SUFFIX) {
-        Ok(Some(key)) => (Target::of_key(key), true),
+        Ok(Some(key)) => (PathTarget::from_key(key), true),
         // The root namespace has no metadata, like every other.
         Err(_) if path == "/:meta" => return Err(not_found()),
-        Ok(None) => (Target::parse(path)?, false),
+        Ok(None) => (PathTarget::parse(path)?, false),
         Err(problem) => return Err(problem),
     };
-    let actor = call.actor()?;
+    let actor = ctx.actor()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadPublished).is_some();
-    let seen = app.fresh_for(call, may_read).await?;
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let namespaces = app.reader.state().namespaces();
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
-        Some(Named::Namespace(namespace)) => list::list(app, call, namespace, seen).await,
-        Some(Named::Key(key)) if wants_meta => meta::read(app, key),
-        Some(Named::Key(key)) => value(app, call, key, seen),
+        Some(ResolvedTarget::Namespace(namespace)) => list::list(app, ctx, namespace, read_point).await,
+        Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
+        Some(ResolvedTarget::Key(key)) => read_value(app, ctx, key, read_point),
         None => Err(not_found()),
     }
 }
 
 /// The value of a key in a namespace that the caller may read.
-fn value(app: &App, call: &Call, target: &KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
-    let of_namespaces = ["prefix", "recursive", "values", "limit", "cursor"];
-    refuse_parameters(call, &of_namespaces, "is for namespaces; the path does not name one")?;
-    let number = version_parameter(call)?;
-    let representation = negotiate::representation(call.headers())?;
+fn read_value(
+    app: &App,
+    ctx: &RequestContext,
+    target: &KeyTarget,
+    read_point: ReadPoint,
+) -> Result<Response<Body>, Problem> {
+    let namespace_parameters = ["prefix", "recursive", "values", "limit", "cursor"];
+    reject_parameters(
+        ctx,
+        &namespace_parameters,
+        "is for namespaces; the path does not name one",
+    )?;
+    let number = version_parameter(ctx)?;
+    let representation = negotiate::representation(ctx.headers())?;
     let state = app.reader.state();
     let found = match number {
         None => state.live(&target.namespace, &target.key),
@@ -94,36 +103,36 @@ fn value(app: &App, call: &Call, target: &KeyTarget, seen: Seen) -> Result<Respo
     };
     let found = found.map_err(|error| storage_problem(&error))?;
     let Some((digest, version)) = found.and_then(|version| Some((version.digest?, version))) else {
-        return Ok(missing(call, seen));
+        return Ok(missing_key_response(ctx, read_point));
     };
     let is_secret = is_hidden(&version);
-    let version = app.open(version)?;
-    let mut response = if negotiate::is_known(call.headers(), &digest) {
+    let version = app.decrypt(version)?;
+    let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
         let value = version.value.as_ref().ok_or_else(not_found)?;
-        represent(value, representation, || document(&version))?
+        value_response(value, representation, || json_document(&version))?
     };
-    reply::mark_value(&mut response, version.number, &digest);
+    reply::set_value_headers(&mut response, version.number, &digest);
     if let Some(since) = app.rotation.due_since(&version) {
-        reply::mark_rotation_due(&mut response, since);
+        reply::set_rotation_due(&mut response, since);
     }
     if let Some(advice) = app
-        .deprecating(&target.namespace)
+        .deprecation_schemas(&target.namespace)
         .key_rules(target.key.as_str())
         .deprecated
     {
-        reply::mark_deprecated(&mut response, &advice);
+        reply::set_deprecated(&mut response, &advice);
     }
     if is_secret {
-        reply::mark_secret(&mut response);
+        reply::set_no_store(&mut response);
     }
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
-fn version_parameter(call: &Call) -> Result<Option<u64>, Problem> {
-    match call.parameter("version").map(str::parse) {
+fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {
+    match ctx.parameter("version").map(str::parse) {
         None => Ok(None),
         Some(Ok(number)) => Ok(Some(number)),
         Some(Err(_)) => Err(bad_parameter("version", "must be a number")),
@@ -131,12 +140,12 @@ fn version_parameter(call: &Call) -> Result<Option<u64>, Problem> {
 }
 
 /// The answer with a value: its metadata are in `document`, as JSON.
-pub(super) fn represent(
+pub(super) fn value_response(
     value: &ConfigValue,
     representation: Representation,
     document: impl FnOnce() -> Vec<u8>,
 ) -> Result<Response<Body>, Problem> {
-    negotiate::refuse_unsuited(representation, value.value_type())?;
+    negotiate::check_representable(representation, value.value_type())?;
     let body = match representation {
         Representation::Json => document(),
         Representation::Yaml => reply::to_yaml(&document())?,
@@ -147,29 +156,29 @@ pub(super) fn represent(
 }
 
 /// Value and metadata as JSON.
-fn document(version: &Version) -> Vec<u8> {
+fn json_document(version: &Version) -> Vec<u8> {
     let mut body = Vec::new();
     config::render(version, &mut body);
     body
 }
 
 /// Says that there is no such key, and as of when: whoever waits for it goes on from there.
-fn missing(call: &Call, seen: Seen) -> Response<Body> {
+fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response<Body> {
     let mut problem = not_found();
-    problem.instance = Some(call.path().to_owned());
-    problem.trace_id = Some(call.trace.id().to_owned());
+    problem.instance = Some(ctx.path().to_owned());
+    problem.trace_id = Some(ctx.trace.id().to_owned());
     let mut response = reply::problem(&problem);
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     response
 }
 
 /// Writes a key directly. The rules decide in the log; what they would refuse for want of a role is not even proposed.
-pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
-    let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
-    let value = body::parse_value(call, &incoming.bytes)?;
-    let warnings = write::warnings(app, call, &target, || Ok(Some(value.clone()))).await?;
+pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::precondition(ctx.headers())?;
+    let incoming = write::begin(app, ctx, body, Action::Publish, &target.namespace).await?;
+    let value = body::parse_value(ctx, &incoming.bytes)?;
+    let warnings = write::warnings(app, ctx, &target, || Ok(Some(value.clone()))).await?;
     let command = Command::PutEntry(PutEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -178,12 +187,12 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
         expected,
         verdict: None,
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    let mut view = write::written(target, &accepted.outcome)?;
+    let result = write::propose(app, incoming, command).await?;
+    let mut view = write::written_view(target, &result.outcome)?;
     view.warnings = warnings;
-    let mut response = write::answer(StatusCode::OK, &view, accepted.index)?;
+    let mut response = write::json_response(StatusCode::OK, &view, result.index)?;
     if let Some(digest) = &view.digest {
-        reply::mark_value(&mut response, view.version, digest);
+        reply::set_value_headers(&mut response, view.version, digest);
     }
     Ok(response)
 }

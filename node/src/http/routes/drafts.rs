@@ -19,78 +19,86 @@ use super::write;
 use crate::auth::access::Namespaces;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, not_found, refuse_parameters, storage_problem};
-use crate::http::extract::named::{Named, Target};
+use crate::http::extract::context::{RequestContext, not_found, reject_parameters, storage_problem};
+use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
-use crate::raft::read::Seen;
-use crate::raft::validate::JudgeError;
+use crate::raft::read::ReadPoint;
+use crate::raft::validate::ValidationError;
 
 const PREFIX: &str = "/api/v1/drafts";
 
 /// The draft of a key, or those of a namespace: whichever the path names.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
-    let actor = call.actor()?;
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let actor = ctx.actor()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadDrafts).is_some();
-    let seen = app.fresh_for(call, may_read).await?;
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
     match target.resolve(&app.reader.state().namespaces(), actor, Action::ReadDrafts) {
-        Some(Named::Namespace(namespace)) => list::list(app, call, namespace, seen).await,
-        Some(Named::Key(key)) => one(app, call, key, seen).await,
+        Some(ResolvedTarget::Namespace(namespace)) => list::list(app, ctx, namespace, read_point).await,
+        Some(ResolvedTarget::Key(key)) => read_draft(app, ctx, key, read_point).await,
         None => Err(not_found()),
     }
 }
 
-async fn one(
+async fn read_draft(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     target @ KeyTarget { namespace, key }: &KeyTarget,
-    seen: Seen,
+    read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let of_namespaces = ["limit", "cursor"];
-    refuse_parameters(call, &of_namespaces, "is for namespaces; the path does not name one")?;
+    let namespace_parameters = ["limit", "cursor"];
+    reject_parameters(
+        ctx,
+        &namespace_parameters,
+        "is for namespaces; the path does not name one",
+    )?;
     let draft = app.reader.state().read(|view| view.draft(namespace, key));
     let draft = draft.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
     let digest = draft.value.digest();
-    let violations = violations(app, target, &draft.value).await?;
-    let shown = DraftView {
+    let violations = find_violations(app, target, &draft.value).await?;
+    let view_with_violations = DraftView {
         violations,
-        ..shown(app, draft)?
+        ..draft_view(app, draft)?
     };
-    let mut response = reply::json(&shown)?;
-    reply::mark_tag(&mut response, negotiate::etag(&digest));
-    reply::mark_seen(&mut response, seen);
+    let mut response = reply::json(&view_with_violations)?;
+    reply::set_etag(&mut response, negotiate::etag(&digest));
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
 /// A draft as its editors see it.
-fn shown(app: &App, draft: Draft) -> Result<DraftView, Problem> {
-    let rules = app.rules(&draft.namespace, &draft.key)?;
+fn draft_view(app: &App, draft: Draft) -> Result<DraftView, Problem> {
+    let rules = app.key_rules(&draft.namespace, &draft.key)?;
     Ok(DraftView::of(draft, rules.is_hidden()))
 }
 
 /// What publishing `value` would break now; none where that is too much to look at.
-async fn violations(app: &App, target: &KeyTarget, value: &ConfigValue) -> Result<Option<Vec<Violation>>, Problem> {
-    let (judge, value) = (app.judge.clone(), value.clone());
+async fn find_violations(
+    app: &App,
+    target: &KeyTarget,
+    value: &ConfigValue,
+) -> Result<Option<Vec<Violation>>, Problem> {
+    let (validator, value) = (app.judge.clone(), value.clone());
     let KeyTarget { namespace, key } = target.clone();
-    let judging = move || {
+    let validate = move || {
         // In a hurry only what is compiled already is looked at.
-        judge.schemas(&namespace)?;
-        judge.hurried().would_violate(&namespace, &key, &value)
+        validator.schemas(&namespace)?;
+        validator.inline().would_violate(&namespace, &key, &value)
     };
-    match crate::http::off_thread(judging).await? {
+    match crate::http::run_blocking(validate).await? {
         Ok(violations) => Ok(Some(violations)),
-        Err(JudgeError::Refused(_) | JudgeError::TakesLong) => Ok(None),
-        Err(error @ (JudgeError::State(_) | JudgeError::Secret(_))) => Err(storage_problem(&error)),
+        Err(ValidationError::Refused(_) | ValidationError::TakesLong) => Ok(None),
+        Err(error @ (ValidationError::State(_) | ValidationError::Secret(_))) => Err(storage_problem(&error)),
     }
 }
 
 /// Writes the draft of a key. It may break the schema: the answer warns, and its submission is refused.
-pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
-    let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, Action::EditDraft, &target.namespace).await?;
-    let value = body::parse_value(call, &incoming.bytes)?;
-    let violations = violations(app, &target, &value).await?;
+pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::precondition(ctx.headers())?;
+    let incoming = write::begin(app, ctx, body, Action::EditDraft, &target.namespace).await?;
+    let value = body::parse_value(ctx, &incoming.bytes)?;
+    let violations = find_violations(app, &target, &value).await?;
     let KeyTarget { namespace, key } = target;
     let command = Command::PutDraft(PutDraft {
         actor: incoming.actor.clone(),
@@ -100,9 +108,9 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
         expected,
         verdict: None,
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    let Outcome::DraftWritten { digest, revision } = accepted.outcome else {
-        return Err(reply::unexpected(&accepted.outcome));
+    let result = write::propose(app, incoming, command).await?;
+    let Outcome::DraftWritten { digest, revision } = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
     };
     let view = DraftWrittenView {
         namespace,
@@ -111,25 +119,25 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
         revision,
         violations,
     };
-    let mut response = write::answer(StatusCode::OK, &view, accepted.index)?;
-    reply::mark_tag(&mut response, negotiate::etag(&digest));
+    let mut response = write::json_response(StatusCode::OK, &view, result.index)?;
+    reply::set_etag(&mut response, negotiate::etag(&digest));
     Ok(response)
 }
 
 /// Throws the draft of a key away.
-pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
-    let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, Action::EditDraft, &namespace).await?;
+pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::precondition(ctx.headers())?;
+    let incoming = write::begin(app, ctx, body, Action::EditDraft, &namespace).await?;
     let command = Command::DeleteDraft(DeleteDraft {
         actor: incoming.actor.clone(),
         namespace,
         key,
         expected,
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    let Outcome::DraftDeleted = accepted.outcome else {
-        return Err(reply::unexpected(&accepted.outcome));
+    let result = write::propose(app, incoming, command).await?;
+    let Outcome::DraftDeleted = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
     };
-    Ok(write::empty(accepted.index))
+    Ok(write::empty_response(result.index))
 }

@@ -25,44 +25,50 @@ use http::header::{CONTENT_ENCODING, VARY};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::collisions::oldest_first;
-use super::config::represent;
+use super::config::value_response;
 use crate::auth::access::{self, Namespaces, lineage};
-use crate::auth::known::Known;
+use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, not_found, refuse_parameters, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters, storage_problem};
 use crate::http::extract::cursor;
-use crate::http::extract::named::{Named, Target};
+use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::negotiate;
 use crate::http::response::reply;
-use crate::http::response::view_cache::{Rendered, ViewKey};
-use crate::raft::read::Seen;
+use crate::http::response::view_cache::{RenderedView, ViewKey};
+use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/effective";
 
 /// One value, or all of them: whichever the path names.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
-    let actor = call.actor()?;
-    let named = |namespaces: &Namespaces| named(&target, namespaces, actor);
-    let seen = app.fresh_for(call, |namespaces| named(namespaces).is_some()).await?;
-    match named(&app.reader.state().namespaces()) {
-        Some(Named::Namespace(namespace)) => view(app, call, namespace, seen).await,
-        Some(Named::Key(key)) => value(app, call, key, seen).await,
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let actor = ctx.actor()?;
+    let resolve = |namespaces: &Namespaces| resolve_existing(&target, namespaces, actor);
+    let read_point = app
+        .wait_for_consistency(ctx, |namespaces| resolve(namespaces).is_some())
+        .await?;
+    match resolve(&app.reader.state().namespaces()) {
+        Some(ResolvedTarget::Namespace(namespace)) => read_view(app, ctx, namespace, read_point).await,
+        Some(ResolvedTarget::Key(key)) => read_value(app, ctx, key, read_point).await,
         None => Err(not_found()),
     }
 }
 
 /// What `target` names for `actor`, in a namespace that exists.
-fn named<'t>(target: &'t Target, namespaces: &Namespaces, actor: &Known) -> Option<Named<'t>> {
-    let named = target.resolve(namespaces, actor, Action::ReadPublished);
-    named.filter(|named| namespaces.contains_key(named.namespace()))
+fn resolve_existing<'t>(
+    target: &'t PathTarget,
+    namespaces: &Namespaces,
+    actor: &AuthenticatedCaller,
+) -> Option<ResolvedTarget<'t>> {
+    let resolved = target.resolve(namespaces, actor, Action::ReadPublished);
+    resolved.filter(|resolved| namespaces.contains_key(resolved.namespace()))
 }
 
 /// The namespace whose view the path of `call` names, or a key of it, for its caller now; none if nothing that they may read.
-pub(super) fn viewed(app: &App, call: &Call) -> Result<Option<NamespacePath>, Problem> {
-    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
-    let named = named(&target, &app.reader.state().namespaces(), call.actor()?);
-    Ok(named.map(|named| named.namespace().clone()))
+pub(super) fn target_namespace(app: &App, ctx: &RequestContext) -> Result<Option<NamespacePath>, Problem> {
+    let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let resolved = resolve_existing(&target, &app.reader.state().namespaces(), ctx.actor()?);
+    Ok(resolved.map(|resolved| resolved.namespace().clone()))
 }
 
 /// The last log index at which a value that `namespace` sees may have changed, or what it inherits from.
@@ -90,64 +96,76 @@ pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<
 }
 
 /// The value of one key as its namespace sees it.
-async fn value(app: &App, call: &Call, key: &KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
-    let of_namespaces = ["limit", "cursor", "dialect", "partial"];
-    refuse_parameters(call, &of_namespaces, "is for namespaces; the path does not name one")?;
-    let representation = negotiate::representation(call.headers())?;
-    let wanted = key.clone();
+async fn read_value(
+    app: &App,
+    ctx: &RequestContext,
+    key: &KeyTarget,
+    read_point: ReadPoint,
+) -> Result<Response<Body>, Problem> {
+    let namespace_parameters = ["limit", "cursor", "dialect", "partial"];
+    reject_parameters(
+        ctx,
+        &namespace_parameters,
+        "is for namespaces; the path does not name one",
+    )?;
+    let representation = negotiate::representation(ctx.headers())?;
+    let target = key.clone();
     let version = app
-        .list(move |view| view.effective_version(&layers(view, &wanted.namespace), &wanted.key))
+        .read_blocking(move |view| view.effective_version(&layers(view, &target.namespace), &target.key))
         .await?
         .ok_or_else(not_found)?;
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
     let is_secret = is_hidden(&version);
-    let deprecated = app.deprecating(&key.namespace).key_rules(key.key.as_str()).deprecated;
-    let mut response = if negotiate::is_known(call.headers(), &digest) {
+    let deprecated = app
+        .deprecation_schemas(&key.namespace)
+        .key_rules(key.key.as_str())
+        .deprecated;
+    let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
-        let version = app.open(Arc::new(version))?;
+        let version = app.decrypt(Arc::new(version))?;
         let value = version.value.as_ref().ok_or_else(not_found)?;
-        let shown = EffectiveValueView::of(&version, deprecated.clone()).ok_or_else(damaged)?;
-        let document = serde_json::to_vec(&shown).map_err(|error| storage_problem(&error))?;
-        represent(value, representation, || document)?
+        let value_view = EffectiveValueView::of(&version, deprecated.clone()).ok_or_else(corrupt_value)?;
+        let document = serde_json::to_vec(&value_view).map_err(|error| storage_problem(&error))?;
+        value_response(value, representation, || document)?
     };
-    reply::mark_value(&mut response, number, &digest);
+    reply::set_value_headers(&mut response, number, &digest);
     if let Some(advice) = deprecated {
-        reply::mark_deprecated(&mut response, &advice);
+        reply::set_deprecated(&mut response, &advice);
     }
     if is_secret {
-        reply::mark_secret(&mut response);
+        reply::set_no_store(&mut response);
     }
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
 /// The format that a view is asked for in.
 #[derive(Clone, Copy)]
-struct Form {
+struct ViewFormat {
     representation: ViewRepresentation,
     dialect: Dialect,
     /// True to leave out what dotenv cannot render, instead of refusing.
     is_partial: bool,
 }
 
-impl Form {
-    fn of(call: &Call, representation: ViewRepresentation) -> Result<Self, Problem> {
+impl ViewFormat {
+    fn from_query(ctx: &RequestContext, representation: ViewRepresentation) -> Result<Self, Problem> {
         if representation != ViewRepresentation::Dotenv {
-            refuse_parameters(call, &["dialect", "partial"], "is for Accept: text/x-dotenv")?;
+            reject_parameters(ctx, &["dialect", "partial"], "is for Accept: text/x-dotenv")?;
         }
-        let dialect = call.parameter("dialect").map(str::parse).transpose();
+        let dialect = ctx.parameter("dialect").map(str::parse).transpose();
         let dialect = dialect.map_err(|_| bad_parameter("dialect", "must be sh, docker or node"))?;
         Ok(Self {
             representation,
             dialect: dialect.unwrap_or_default(),
-            is_partial: call.flag("partial")?,
+            is_partial: ctx.flag("partial")?,
         })
     }
 
     /// What tells it from the others in an entity tag.
-    fn name(self) -> String {
+    fn etag_component(self) -> String {
         let media_type = self.representation.media_type();
         if self.representation == ViewRepresentation::Dotenv {
             return format!("{media_type} {} {}", self.dialect, self.is_partial);
@@ -157,54 +175,59 @@ impl Form {
 }
 
 /// One page of the view as JSON, or all of it as something else.
-async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> Result<Response<Body>, Problem> {
-    let representation = negotiate::view_representation(call.headers())?;
+async fn read_view(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    read_point: ReadPoint,
+) -> Result<Response<Body>, Problem> {
+    let representation = negotiate::view_representation(ctx.headers())?;
     let (limit, bytes) = match representation {
-        ViewRepresentation::Json => (call.page_limit()?, PageBudget::BYTES),
+        ViewRepresentation::Json => (ctx.page_limit()?, PageBudget::BYTES),
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
-            refuse_parameters(
-                call,
+            reject_parameters(
+                ctx,
                 &["limit", "cursor"],
                 "is for JSON; other formats are not paginated",
             )?;
             (limits::VIEW.value, limits::VIEW_BYTES.value)
         }
     };
-    let (after, first_page) = place(call)?;
-    let wanted = Wanted {
+    let (after, first_page_revision) = parse_cursor(ctx)?;
+    let query = ViewQuery {
         namespace: namespace.clone(),
-        form: Form::of(call, representation)?,
+        format: ViewFormat::from_query(ctx, representation)?,
         after,
-        room: PageBudget { items: limit, bytes },
+        budget: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
     // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
     let key = ViewKey {
-        tag: tag(app, &wanted)?,
+        tag: view_etag(app, &query)?,
         cursor: (representation == ViewRepresentation::Json)
-            .then(|| (cursor::fingerprint(call), state.cluster_version())),
+            .then(|| (cursor::fingerprint(ctx), state.cluster_version())),
         keys: app.judge.secrets().fingerprint(),
-        accepts_gzip: confman_console::accepts_gzip(call.headers()),
+        accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
     };
-    let is_known = negotiate::is_known(call.headers(), &key.tag);
+    let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.tag);
     // A later page is only worth keeping if it still fits the first, so its cursor is checked first.
-    if first_page.is_none() && is_known {
-        return Ok(marked(reply::not_modified(), &key, seen));
+    if first_page_revision.is_none() && is_not_modified {
+        return Ok(with_view_headers(reply::not_modified(), &key, read_point));
     }
     let cached = if let Some(cached) = app.views.get(&key) {
         cached
     } else {
         // A publish wakes every watcher at once. Those who wait for the one that renders must not use up the node's places.
-        let rendering = app.views.get_or_render(&key, load(app, call, wanted, key.accepts_gzip));
-        Box::pin(call.pausing(rendering)).await?
+        let rendering = app.views.get_or_render(&key, load(app, ctx, query, key.accepts_gzip));
+        Box::pin(ctx.without_slot(rendering)).await?
     };
     let rendered = cached.as_ref().as_ref().map_err(Problem::clone)?;
-    if first_page.is_some_and(|first| first != rendered.revision) {
+    if first_page_revision.is_some_and(|first| first != rendered.revision) {
         let detail = "the view has changed since its first page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
-    if is_known {
-        return Ok(marked(reply::not_modified(), &key, seen));
+    if is_not_modified {
+        return Ok(with_view_headers(reply::not_modified(), &key, read_point));
     }
     let content_type = HeaderValue::from_static(representation.media_type());
     let mut response = reply::with_shared_body(StatusCode::OK, content_type, rendered.body.clone());
@@ -214,37 +237,39 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
             .insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
     if rendered.has_secrets {
-        reply::mark_secret(&mut response);
+        reply::set_no_store(&mut response);
     }
-    Ok(marked(response, &key, seen))
+    Ok(with_view_headers(response, &key, read_point))
 }
 
 /// A page of a view, or all of it.
-struct Wanted {
+struct ViewQuery {
     namespace: NamespacePath,
-    form: Form,
+    format: ViewFormat,
     after: Option<ConfigKey>,
-    room: PageBudget,
+    budget: PageBudget,
 }
 
 /// Reads and renders what is not cached.
-async fn load(app: &App, call: &Call, wanted: Wanted, compress: bool) -> Result<Rendered, Problem> {
-    let (form, limit) = (wanted.form, wanted.room.items);
-    let deprecating = app.deprecating(&wanted.namespace);
+async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool) -> Result<RenderedView, Problem> {
+    let (form, limit) = (query.format, query.budget.items);
+    let deprecating = app.deprecation_schemas(&query.namespace);
     let ((versions, next), revision) = app
-        .list(move |view| Ok((collect(view, &wanted)?, revision(view, &wanted.namespace)?)))
+        .read_blocking(move |view| Ok((collect(view, &query)?, revision(view, &query.namespace)?)))
         .await?;
     let suffix = cursor::state_suffix(app.reader.state(), revision);
-    let next_cursor = next.map(|key| cursor::encode(call, &format!("{key}{suffix}")));
+    let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
     if next_cursor.is_some() && form.representation != ViewRepresentation::Json {
-        return Err(too_large_to_be_whole());
+        return Err(view_too_large());
     }
     let secrets = app.judge.secrets().clone();
-    let rendered = crate::http::off_thread(move || {
+    let rendered = crate::http::run_blocking(move || {
         let has_secrets = versions.iter().any(is_hidden);
-        let opened = versions.into_iter().map(|version| crate::http::open(&secrets, version));
-        let versions = opened.collect::<Result<Vec<_>, _>>()?;
-        let rendered = Rendered {
+        let decrypted = versions
+            .into_iter()
+            .map(|version| crate::http::decrypt_version(&secrets, version));
+        let versions = decrypted.collect::<Result<Vec<_>, _>>()?;
+        let rendered = RenderedView {
             body: render(&versions, &deprecating, limit, next_cursor, form)?
                 .into_boxed_slice()
                 .into(),
@@ -258,21 +283,27 @@ async fn load(app: &App, call: &Call, wanted: Wanted, compress: bool) -> Result<
 }
 
 /// The key that a page begins after, and the revision of the first page. Cursors from version 0.1 have no revision.
-fn place(call: &Call) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
-    let Some(text) = cursor::decode(call)? else {
+fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
+    let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
     };
     let (key, revision) = cursor::split_state(&text)?;
-    Ok((Some(ConfigKey::parse(key).map_err(|_| cursor::foreign())?), revision))
+    Ok((
+        Some(ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?),
+        revision,
+    ))
 }
 
 /// The entity tag of a page of the view, or of all of it: another one as soon as anything in it may be another.
-fn tag(app: &App, wanted: &Wanted) -> Result<Digest, Problem> {
-    let (namespace, limit) = (&wanted.namespace, wanted.room.items);
+fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
+    let (namespace, limit) = (&query.namespace, query.budget.items);
     let state = app.reader.state();
     let revision = current_revision(app, namespace)?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (form, after) = (wanted.form.name(), wanted.after.as_ref().map_or("", ConfigKey::as_str));
+    let (form, after) = (
+        query.format.etag_component(),
+        query.after.as_ref().map_or("", ConfigKey::as_str),
+    );
     let text = format!(
         "{} {revision} {namespace} {form} {limit} {after}",
         cluster.unwrap_or_default()
@@ -280,26 +311,26 @@ fn tag(app: &App, wanted: &Wanted) -> Result<Digest, Problem> {
     Ok(Digest::of(text.as_bytes()))
 }
 
-fn marked(mut response: Response<Body>, key: &ViewKey, seen: Seen) -> Response<Body> {
+fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: ReadPoint) -> Response<Body> {
     // Only one encoding may have the strong tag. `If-None-Match` takes either.
     let tag = negotiate::etag(&key.tag);
-    reply::mark_tag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
+    reply::set_etag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
     response
         .headers_mut()
         .insert(VARY, HeaderValue::from_static("accept, accept-encoding"));
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     response
 }
 
 /// The versions of a page, and the last key if more are left.
-fn collect(view: &SnapshotView<'_>, wanted: &Wanted) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
-    let (mut versions, mut room) = (Vec::new(), wanted.room);
-    let layers = layers(view, &wanted.namespace);
-    let next = view.effective_versions(&layers, wanted.after.as_ref(), &mut room, |version| {
+fn collect(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
+    let (mut versions, mut budget) = (Vec::new(), query.budget);
+    let layers = layers(view, &query.namespace);
+    let next = view.effective_versions(&layers, query.after.as_ref(), &mut budget, |version| {
         versions.push(version);
     })?;
-    if wanted.form.is_partial {
-        oldest_first(view, &layers, Layout::Dotenv(wanted.form.dialect), &mut versions)?;
+    if query.format.is_partial {
+        oldest_first(view, &layers, Layout::Dotenv(query.format.dialect), &mut versions)?;
     }
     Ok((versions, next))
 }
@@ -309,7 +340,7 @@ fn render(
     deprecating: &SchemaSet,
     limit: usize,
     next_cursor: Option<String>,
-    form: Form,
+    form: ViewFormat,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
         let advice = |version: &Version| deprecating.key_rules(version.key.as_str()).deprecated;
@@ -317,7 +348,7 @@ fn render(
             .iter()
             .map(|version| EffectiveValueView::of(version, advice(version)));
         let items: Option<Vec<_>> = items.collect();
-        let page = Page::new(items.ok_or_else(damaged)?, limit, next_cursor);
+        let page = Page::new(items.ok_or_else(corrupt_value)?, limit, next_cursor);
         serde_json::to_vec(&page).map_err(|error| storage_problem(&error))
     };
     let values = || {
@@ -340,7 +371,7 @@ fn render(
     }
 }
 
-fn too_large_to_be_whole() -> Problem {
+fn view_too_large() -> Problem {
     let detail = "the effective view is too large for one file; JSON is paginated";
     let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
     Problem::new(ProblemType::NotAcceptable, detail)
@@ -348,6 +379,6 @@ fn too_large_to_be_whole() -> Problem {
         .limit(limit)
 }
 
-fn damaged() -> Problem {
+fn corrupt_value() -> Problem {
     Problem::new(ProblemType::Internal, "a stored value cannot be shown")
 }

@@ -9,50 +9,51 @@ use confman_api::whoami::HealthView;
 use http::header::CACHE_CONTROL;
 use http::{HeaderValue, Response, StatusCode};
 
+pub use crate::compat::http_routes_health::*;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
-use crate::raft::status::{is_left_behind_by_its_disk, not_ready};
+use crate::raft::status::{is_lagging_on_stalled_disk, not_ready_reason};
 use crate::telemetry::metrics::CONTENT_TYPE;
 
 /// How long the quorum variant waits; probes have short timeouts.
 const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 
-const DESCRIPTION: &str = include_str!("../../../api/openapi.json");
+const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
 /// The process answers, so it lives.
 pub fn alive() -> Result<Response<Body>, Problem> {
-    health(StatusCode::OK, "ok", None)
+    health_response(StatusCode::OK, "ok", None)
 }
 
 /// Whether this node should be sent requests.
-pub async fn ready(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let with_quorum = match call.parameter("level") {
+pub async fn ready(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let with_quorum = match ctx.parameter("level") {
         None | Some("local") => false,
         Some("linearizable") => true,
         Some(_) => return Err(bad_parameter("level", "must be local or linearizable")),
     };
     let initialised = app.reader.state().cluster().is_some();
-    let mut reason = not_ready(&app.raft, initialised, app.started.elapsed());
-    if reason.is_none() && is_left_behind_by_its_disk(&app.stats, app.reader.committed()) {
+    let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
+    if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }
     if app.stopping.is_cancelled() {
         reason = Some("this node is stopping");
     }
     if reason.is_none() && with_quorum {
-        let read = tokio::time::timeout(LINEARIZABLE_TIMEOUT, app.reader.prepare(Consistency::Linearizable));
+        let read = tokio::time::timeout(LINEARIZABLE_TIMEOUT, app.reader.wait_for(Consistency::Linearizable));
         if !matches!(read.await, Ok(Ok(_))) {
             reason = Some("no quorum confirms the leader");
         }
     }
     match reason {
-        None => health(StatusCode::OK, "ready", None),
-        Some(reason) => health(StatusCode::SERVICE_UNAVAILABLE, "not-ready", Some(reason)),
+        None => health_response(StatusCode::OK, "ready", None),
+        Some(reason) => health_response(StatusCode::SERVICE_UNAVAILABLE, "not-ready", Some(reason)),
     }
 }
 
-fn health(status: StatusCode, word: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {
+fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(&HealthView {
         status: word.to_owned(),
         reason: reason.map(str::to_owned),
@@ -79,8 +80,8 @@ pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// The committed description of the public interface.
-pub fn description() -> Response<Body> {
-    let mut response = Response::new(Body::from(DESCRIPTION));
+pub fn openapi() -> Response<Body> {
+    let mut response = Response::new(Body::from(OPENAPI_JSON));
     response.headers_mut().insert(http::header::CONTENT_TYPE, reply::JSON);
     response
 }

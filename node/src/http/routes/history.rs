@@ -13,55 +13,62 @@ use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
-use crate::auth::access::{Namespaces, may};
+use crate::auth::access::{Namespaces, is_allowed};
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, not_found, refuse_parameters};
+use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
-use crate::raft::read::Seen;
+use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/history";
 
 /// The versions of a key, or of `KEY:diff` the difference of two.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let path = target::strip_route_prefix(call.path(), PREFIX);
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (key, is_diff) = match target::suffixed_key(path, target::DIFF)? {
         Some(key) => (key, true),
         None => (target::key(path)?, false),
     };
-    let actor = call.actor()?;
-    let may_read = |namespaces: &Namespaces| may(namespaces, actor, Action::ReadPublished, &key.namespace);
-    let seen = app.fresh_for(call, may_read).await?;
+    let actor = ctx.actor()?;
+    let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &key.namespace);
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
     if !may_read(&app.reader.state().namespaces()) {
         return Err(not_found());
     }
     if is_diff {
-        compare(app, call, key, seen).await
+        compare(app, ctx, key, read_point).await
     } else {
-        list(app, call, key, seen).await
+        list(app, ctx, key, read_point).await
     }
 }
 
 /// The entry of a key and a page of its versions.
-type Listed = (ConfigEntry, confman_store::Page<Version, u64>);
+type EntryVersions = (ConfigEntry, confman_store::Page<Version, u64>);
 
-async fn list(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
-    refuse_parameters(call, &["from", "to"], "is for KEY:diff")?;
-    let values = call.flag("values")?;
-    let limit = call.page_limit()?;
-    let before = cursor::decode(call)?.map(|text| number("cursor", &text)).transpose()?;
+async fn list(
+    app: &App,
+    ctx: &RequestContext,
+    key: KeyTarget,
+    read_point: ReadPoint,
+) -> Result<Response<Body>, Problem> {
+    reject_parameters(ctx, &["from", "to"], "is for KEY:diff")?;
+    let values = ctx.flag("values")?;
+    let limit = ctx.page_limit()?;
+    let before = cursor::decode(ctx)?
+        .map(|text| parse_version("cursor", &text))
+        .transpose()?;
     let (entry, page) = app
-        .list(move |view| versions(view, &key, before, limit))
+        .read_blocking(move |view| versions(view, &key, before, limit))
         .await?
         .ok_or_else(not_found)?;
-    let next_cursor = page.next.map(|number| cursor::encode(call, &number.to_string()));
-    let shown = |version: Version| VersionView {
+    let next_cursor = page.next.map(|number| cursor::encode(ctx, &number.to_string()));
+    let to_view = |version: Version| VersionView {
         live: entry.live == Some(version.number),
         pinned: entry.meta.pins.contains(&version.number),
         ..VersionView::of(version, values)
     };
-    let items = page.items.into_iter().map(shown).collect();
-    listing::as_of(call.headers(), seen, Page::new(items, limit, next_cursor)).await
+    let items = page.items.into_iter().map(to_view).collect();
+    listing::respond(ctx.headers(), read_point, Page::new(items, limit, next_cursor)).await
 }
 
 fn versions(
@@ -69,7 +76,7 @@ fn versions(
     KeyTarget { namespace, key }: &KeyTarget,
     before: Option<u64>,
     limit: usize,
-) -> Result<Option<Listed>, ReadError> {
+) -> Result<Option<EntryVersions>, ReadError> {
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(None);
     };
@@ -81,7 +88,7 @@ fn versions(
 type Side = Option<Version>;
 
 /// What a comparison found.
-enum Compared {
+enum SidesLookup {
     /// Both sides.
     Sides(Box<(Side, Side)>),
     /// There never was such a key.
@@ -90,29 +97,36 @@ enum Compared {
     NoVersion(&'static str, u64),
 }
 
-async fn compare(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
-    refuse_parameters(
-        call,
+async fn compare(
+    app: &App,
+    ctx: &RequestContext,
+    key: KeyTarget,
+    read_point: ReadPoint,
+) -> Result<Response<Body>, Problem> {
+    reject_parameters(
+        ctx,
         &["values", "limit", "cursor"],
         "is for the versions of a key, not for KEY:diff",
     )?;
-    let wanted = |name| call.parameter(name).map(|text| number(name, text)).transpose();
-    let (from, to) = (wanted("from")?, wanted("to")?);
+    let version_parameter = |name| ctx.parameter(name).map(|text| parse_version(name, text)).transpose();
+    let (from, to) = (version_parameter("from")?, version_parameter("to")?);
     let target = key.clone();
-    let compared = app.list(move |view| sides(view, &target, from, to)).await?;
-    let (before, after) = match compared {
-        Compared::Sides(sides) => *sides,
-        Compared::NoKey => return Err(not_found()),
-        Compared::NoVersion(name, number) => {
+    let lookup = app
+        .read_blocking(move |view| load_sides(view, &target, from, to))
+        .await?;
+    let (before, after) = match lookup {
+        SidesLookup::Sides(sides) => *sides,
+        SidesLookup::NoKey => return Err(not_found()),
+        SidesLookup::NoVersion(name, number) => {
             let detail = format!("version {number} is not there, or not retained any more");
             return Err(Problem::new(ProblemType::NotFound, detail).field(name));
         }
     };
     let number_of = |side: &Side| side.as_ref().map_or(0, |version| version.number);
     let (from, to) = (number_of(&before), number_of(&after));
-    let diff = crate::http::off_thread(move || difference(before.as_ref(), after.as_ref())).await?;
-    reply::json_as_of(
-        seen,
+    let diff = crate::http::run_blocking(move || diff_versions(before.as_ref(), after.as_ref())).await?;
+    reply::json_with_freshness(
+        read_point,
         &VersionDiffView {
             namespace: key.namespace,
             key: key.key,
@@ -124,7 +138,7 @@ async fn compare(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<R
 }
 
 /// What changed from one version to another. Of sensitive ones only whether something did.
-fn difference(before: Option<&Version>, after: Option<&Version>) -> DiffView {
+fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView {
     let masked = before.is_some_and(is_hidden) || after.is_some_and(is_hidden);
     let before = before.and_then(|version| version.value.as_ref());
     let after = after.and_then(|version| version.value.as_ref());
@@ -132,14 +146,14 @@ fn difference(before: Option<&Version>, after: Option<&Version>) -> DiffView {
 }
 
 /// By default the live version, of a deleted key the last one, and the one before that.
-fn sides(
+fn load_sides(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,
     from: Option<u64>,
     to: Option<u64>,
-) -> Result<Compared, ReadError> {
+) -> Result<SidesLookup, ReadError> {
     let Some(entry) = view.entry(namespace, key)? else {
-        return Ok(Compared::NoKey);
+        return Ok(SidesLookup::NoKey);
     };
     let version = |number| match number {
         0 => Ok(None),
@@ -148,19 +162,19 @@ fn sides(
     let to = to.unwrap_or(entry.live.unwrap_or(entry.last_version));
     let after = version(to)?;
     if after.is_none() && to != 0 {
-        return Ok(Compared::NoVersion("to", to));
+        return Ok(SidesLookup::NoVersion("to", to));
     }
     let before = match from {
         Some(number) => version(number)?,
         None => view.versions(namespace, key, Some(to), 1)?.items.pop(),
     };
     match from {
-        Some(number) if number != 0 && before.is_none() => Ok(Compared::NoVersion("from", number)),
-        Some(_) | None => Ok(Compared::Sides(Box::new((before, after)))),
+        Some(number) if number != 0 && before.is_none() => Ok(SidesLookup::NoVersion("from", number)),
+        Some(_) | None => Ok(SidesLookup::Sides(Box::new((before, after)))),
     }
 }
 
-fn number(name: &str, text: &str) -> Result<u64, Problem> {
+fn parse_version(name: &str, text: &str) -> Result<u64, Problem> {
     text.parse()
         .map_err(|_| bad_parameter(name, "must be the number of a version"))
 }

@@ -13,28 +13,28 @@ use http::{Response, StatusCode};
 use super::write;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, not_found};
+use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
 
 /// What is in force.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let seen = write::fresh(app, call, (Action::Govern, &NamespacePath::root())).await?;
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let read_point = write::authorize_read(app, ctx, (Action::Govern, &NamespacePath::root())).await?;
     let cluster = app.reader.state().cluster().ok_or_else(not_found)?;
-    reply::json_as_of(seen, &cluster.identity)
+    reply::json_with_freshness(read_point, &cluster.identity)
 }
 
 /// 200 if it was in force already, 202 with the request that others decide.
-pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
-    body::expect_json(call.headers())?;
+pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
+    body::expect_json(ctx.headers())?;
     let identity: Identity = body::parse_json(&incoming.bytes)?;
     let command = Command::SetIdentity(SetIdentity {
         actor: incoming.actor.clone(),
         identity: identity.clone(),
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    if let Outcome::IdentitySet = accepted.outcome {
-        return write::answer(StatusCode::OK, &identity, accepted.index);
+    let result = write::propose(app, incoming, command).await?;
+    if let Outcome::IdentitySet = result.outcome {
+        return write::json_response(StatusCode::OK, &identity, result.index);
     }
-    write::pending(accepted)
+    write::pending_response(result)
 }

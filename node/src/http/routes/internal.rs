@@ -23,16 +23,17 @@ use http::{HeaderValue, Response};
 use serde::Serialize;
 
 use super::{admin, projection, publish_requests};
+pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::reply;
 use crate::raft::bootstrap::propose_problem;
-use crate::raft::propose::{Origin, WriteResult};
+use crate::raft::propose::{WriteOrigin, WriteResult};
 use crate::raft::status::node_status;
-use crate::tasks::backup::TakeError;
+use crate::tasks::backup::TakeBackupError;
 
-const REQUESTS: &str = "/internal/v1/publish-requests/";
+const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 
 /// How this node sees the cluster.
 pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
@@ -46,22 +47,22 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// Bootstraps the cluster.
-pub async fn initialise(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: InitialiseRequest = body::read_request(call, body).await?;
-    recorded(app.bootstrap.initialise(command, origin).await?)
+pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: InitialiseRequest = body::read_request(ctx, body).await?;
+    outcome_response(app.bootstrap.initialise(command, origin).await?)
 }
 
 /// Adds or removes one member, as the object of the cluster wants it.
-pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let change: MembershipBody = body::read_request(call, body).await?;
+pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let change: MembershipBody = body::read_request(ctx, body).await?;
     admin::change_members(app, change, &Principal::operator()).await
 }
 
 /// Hands the leadership over, before the pod of the leader is replaced.
-pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let transfer: TransferBody = body::read_request(call, body).await?;
-    admin::hand_over(app, transfer, &Principal::operator()).await
+pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let transfer: TransferBody = body::read_request(ctx, body).await?;
+    admin::request_leader_transfer(app, transfer, &Principal::operator()).await
 }
 
 /// Begins to take a backup. The status of this node tells how that ended; one that is taken already is as good.
@@ -69,7 +70,7 @@ pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
     let backups = app.backups.clone();
     tokio::spawn(async move {
         match backups.take().await {
-            Ok(_) | Err(TakeError::Busy) => {}
+            Ok(_) | Err(TakeBackupError::Busy) => {}
             Err(error) => tracing::error!(error = with_causes(&error), "no backup can be taken"),
         }
     });
@@ -77,41 +78,41 @@ pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// Adds a stamp key.
-pub async fn register_stamp_key(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: RegisterStampKey = body::read_json(call, body).await?;
+pub async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: RegisterStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RegisterStampKey(command), origin).await
 }
 
 /// Ends a stamp key early.
-pub async fn retire_stamp_key(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: RetireStampKey = body::read_json(call, body).await?;
+pub async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: RetireStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RetireStampKey(command), origin).await
 }
 
 /// Every stamp key.
 pub async fn stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
-    app.caught_up().await?;
+    app.read_barrier().await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
-    items(keys.map_err(|error| storage_problem(&error))?)
+    items_response(keys.map_err(|error| storage_problem(&error))?)
 }
 
 /// Changes what governs the cluster as a whole.
-pub async fn govern_cluster(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: GovernCluster = body::read_json(call, body).await?;
+pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: GovernCluster = body::read_json(ctx, body).await?;
     propose(app, Command::GovernCluster(command), origin).await
 }
 
 /// What governs the cluster as a whole.
-pub async fn cluster_standing(app: &App) -> Result<Response<Body>, Problem> {
-    app.caught_up().await?;
+pub async fn cluster_status(app: &App) -> Result<Response<Body>, Problem> {
+    app.read_barrier().await?;
     let state = app.reader.state();
     let (Some(cluster), Some(root)) = (state.cluster(), state.namespace(&NamespacePath::root())) else {
         return Err(Problem::from_rejection(Rejection::ClusterNotInitialised));
     };
-    let pending = projection::pending(state, cluster.governance_request.as_ref());
+    let pending = projection::pending_governance(state, cluster.governance_request.as_ref());
     reply::json(&ClusterGovernanceStatus {
         governance: ClusterGovernance::in_force(&cluster, &root),
         governance_stamp: cluster.governance_stamp,
@@ -121,66 +122,66 @@ pub async fn cluster_standing(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// Creates or updates a namespace.
-pub async fn declare_namespace(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: DeclareNamespace = body::read_json(call, body).await?;
+pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: DeclareNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::DeclareNamespace(command), origin).await
 }
 
 /// Every namespace; or the one at a path and those that an object has claimed, which is all that its controller asks about.
-pub async fn namespaces(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let (path, object) = (call.parameter("namespace"), call.parameter("object"));
+pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let (path, object) = (ctx.parameter("namespace"), ctx.parameter("object"));
     let is_claimant = |claim: &Claim| {
         let claimant = (claim.kubernetes_namespace.as_str(), claim.name.as_str());
         object.and_then(|object| object.split_once('/')) == Some(claimant)
     };
-    let is_asked_for = |namespace: &&ConfigNamespace| {
+    let is_selected = |namespace: &&ConfigNamespace| {
         let is_any = path.is_none() && object.is_none();
         is_any || path == Some(namespace.path.as_str()) || namespace.claim.as_ref().is_some_and(is_claimant)
     };
-    app.caught_up().await?;
+    app.read_barrier().await?;
     let namespaces = app.reader.state().namespaces();
-    let found = namespaces.values().map(AsRef::as_ref).filter(is_asked_for);
-    items(found.collect::<Vec<_>>())
+    let found = namespaces.values().map(AsRef::as_ref).filter(is_selected);
+    items_response(found.collect::<Vec<_>>())
 }
 
 /// Frees a claim.
-pub async fn release_namespace(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: ReleaseNamespace = body::read_json(call, body).await?;
+pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: ReleaseNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::ReleaseNamespace(command), origin).await
 }
 
 /// Opens a publish request.
-pub async fn submit(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let command: SubmitRequest = body::read_json(call, body).await?;
+pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let command: SubmitRequest = body::read_json(ctx, body).await?;
     propose(app, Command::SubmitRequest(command), origin).await
 }
 
 /// One page of the publish requests in one state, by name.
-pub async fn publish_requests(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
-    let wrong = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
-    let text = call.parameter("state").ok_or_else(wrong)?;
+    let invalid_state = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
+    let text = ctx.parameter("state").ok_or_else(invalid_state)?;
     let state = RequestState::ALL
         .into_iter()
         .find(|state| state.to_string() == text)
-        .ok_or_else(wrong)?;
-    let after = call.parameter("after").map(RequestId::parse).transpose();
+        .ok_or_else(invalid_state)?;
+    let after = ctx.parameter("after").map(RequestId::parse).transpose();
     let after = after.map_err(|_| bad_parameter("after", "must be the id of a publish request"))?;
-    let limit = call.page_limit()?;
-    app.caught_up().await?;
-    let page = app.list(move |view| view.requests_by_state(state, after.as_ref(), limit));
+    let limit = ctx.page_limit()?;
+    app.read_barrier().await?;
+    let page = app.read_blocking(move |view| view.requests_by_state(state, after.as_ref(), limit));
     let page = page.await?;
     reply::json(&RequestPage {
-        items: page.items.into_iter().filter_map(reference).collect(),
+        items: page.items.into_iter().filter_map(object_reference).collect(),
         next: page.next,
     })
 }
 
 /// Requests without an object are not the operator's business.
-fn reference(request: PublishRequest) -> Option<RequestReference> {
+fn object_reference(request: PublishRequest) -> Option<RequestReference> {
     let object = request.object?;
     Some(RequestReference {
         id: request.id,
@@ -190,9 +191,9 @@ fn reference(request: PublishRequest) -> Option<RequestReference> {
 }
 
 /// One publish request as its reviewers see it. The courier learns what changes, and reads no value.
-pub async fn publish_request(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let id = target::request_id(call.path().strip_prefix(REQUESTS).unwrap_or(""))?;
-    app.caught_up().await?;
+pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let id = target::request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
+    app.read_barrier().await?;
     let request = app
         .reader
         .state()
@@ -200,7 +201,7 @@ pub async fn publish_request(app: &App, call: &Call) -> Result<Response<Body>, P
         .map_err(|error| storage_problem(&error))?;
     let request =
         request.ok_or_else(|| Problem::new(ProblemType::NotFound, format!("there is no publish request {id}")))?;
-    let mut view: PublishRequestView = publish_requests::reviewed(app, request, None).await?;
+    let mut view: PublishRequestView = publish_requests::view_with_review(app, request, None).await?;
     view.value = None;
     for change in &mut view.changes {
         change.value = None;
@@ -209,20 +210,20 @@ pub async fn publish_request(app: &App, call: &Call) -> Result<Response<Body>, P
 }
 
 /// `{id}:review`, `{id}:withdraw` or `{id}:undo`.
-pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = call.origin()?;
-    let target = call.path().strip_prefix(REQUESTS).unwrap_or("").to_owned();
+pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.origin()?;
+    let target = ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or("").to_owned();
     let (id, action) = target.split_once(':').unwrap_or((target.as_str(), ""));
     let id = target::request_id(id)?;
     match action {
         "review" => {
-            let review: ReviewRequest = body::read_json(call, body).await?;
-            same_id(&id, &review.request_id)?;
+            let review: ReviewRequest = body::read_json(ctx, body).await?;
+            check_same_id(&id, &review.request_id)?;
             propose(app, review_command(review)?, origin).await
         }
         "withdraw" => {
-            let withdrawal: WithdrawRequest = body::read_json(call, body).await?;
-            same_id(&id, &withdrawal.request_id)?;
+            let withdrawal: WithdrawRequest = body::read_json(ctx, body).await?;
+            check_same_id(&id, &withdrawal.request_id)?;
             if matches!(withdrawal.cause, WithdrawCause::ByActor(_)) {
                 let detail = "the operator only relays stamps and cannot act as a user";
                 return Err(Problem::new(ProblemType::InvalidBody, detail).field("cause"));
@@ -232,7 +233,7 @@ pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, P
         "undo" => {
             let undo = UndoRollout {
                 request_id: id,
-                rollout: body::read_json(call, body).await?,
+                rollout: body::read_json(ctx, body).await?,
                 verdict: None,
             };
             propose(app, Command::UndoRollout(undo), origin).await
@@ -262,7 +263,7 @@ fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
     }
 }
 
-fn same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
+fn check_same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
     if path == body {
         return Ok(());
     }
@@ -270,16 +271,16 @@ fn same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
     Err(Problem::new(ProblemType::InvalidBody, detail).field("requestId"))
 }
 
-async fn propose(app: &App, command: Command, origin: Origin) -> Result<Response<Body>, Problem> {
-    let answered = app.proposer.propose(command, origin).await;
-    recorded(answered.map_err(|error| propose_problem(&error))?)
+async fn propose(app: &App, command: Command, origin: WriteOrigin) -> Result<Response<Body>, Problem> {
+    let result = app.proposer.propose(command, origin).await;
+    outcome_response(result.map_err(|error| propose_problem(&error))?)
 }
 
-fn recorded(answered: WriteResult) -> Result<Response<Body>, Problem> {
-    let WriteResult { position, verdict } = answered;
+fn outcome_response(result: WriteResult) -> Result<Response<Body>, Problem> {
+    let WriteResult { position, verdict } = result;
     let mut outcome = verdict.map_err(Problem::from_rejection)?;
     if let Outcome::Request(request) = &mut outcome {
-        leave_out_value(request);
+        redact_for_operator(request);
     }
     let mut response = reply::json(&CommandResponse::<Outcome> { outcome, position })?;
     response
@@ -289,7 +290,7 @@ fn recorded(answered: WriteResult) -> Result<Response<Body>, Problem> {
 }
 
 /// A draft's value, say, is none of the courier's business.
-fn leave_out_value(request: &mut PublishRequest) {
+fn redact_for_operator(request: &mut PublishRequest) {
     request.value = None;
     // It names descendants, and operators of version 0.2 reject the field.
     request.inheritance = None;
@@ -298,6 +299,6 @@ fn leave_out_value(request: &mut PublishRequest) {
     }
 }
 
-fn items<T: Serialize>(items: Vec<T>) -> Result<Response<Body>, Problem> {
+fn items_response<T: Serialize>(items: Vec<T>) -> Result<Response<Body>, Problem> {
     reply::json(&Items { items })
 }

@@ -13,9 +13,9 @@ use http::Response;
 use tokio::time::timeout;
 
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
-use crate::http::{App, off_thread};
+use crate::http::{App, run_blocking};
 
 const FILE_NAME: &str = "fileName";
 
@@ -28,14 +28,16 @@ const _: () = {
 };
 
 /// Answers 200 also for a file that does not parse: its messages say why.
-pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let mut options = Options::default();
-    for (name, value) in call.query().iter().filter(|(name, _)| name != FILE_NAME) {
-        options.set(name, value).map_err(|what| bad_parameter(name, &what))?;
+    for (name, value) in ctx.query().iter().filter(|(name, _)| name != FILE_NAME) {
+        options
+            .set(name, value)
+            .map_err(|reason| bad_parameter(name, &reason))?;
     }
-    let name = call.parameter(FILE_NAME).unwrap_or_default().to_owned();
-    let bytes = body::read(call, body).await?;
-    let permit = call.pausing(async {
+    let name = ctx.parameter(FILE_NAME).unwrap_or_default().to_owned();
+    let bytes = body::read(ctx, body).await?;
+    let permit = ctx.without_slot(async {
         let permit = timeout(limits::LEADER_WAIT.duration(), Arc::clone(&app.parses).acquire_owned()).await;
         permit.ok().and_then(Result::ok).ok_or_else(|| {
             let detail = "the node is at its limit of concurrent file parses";
@@ -43,7 +45,7 @@ pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
         })
     });
     let permit = permit.await?;
-    let parsed = off_thread(move || {
+    let parsed = run_blocking(move || {
         // Held by the work, which goes on if the client leaves.
         let _permit = permit;
         let source = Source {
@@ -51,25 +53,25 @@ pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
             bytes: &bytes,
             key: None,
         };
-        reply::json(&view(import(&[source], &options)))
+        reply::json(&parsed_view(import(&[source], &options)))
     });
     let mut response = parsed.await??;
-    reply::mark_secret(&mut response);
+    reply::set_no_store(&mut response);
     Ok(response)
 }
 
-fn view(imported: ImportResult) -> ParsedView {
+fn parsed_view(imported: ImportResult) -> ParsedView {
     let entries = imported.entries.into_iter();
     ParsedView {
         format: imported.format.map(|format| format.to_string()),
         changes: entries
             .map(|(key, entry)| KeyChangeBody::put_or_delete(key, Some(&entry.value)))
             .collect(),
-        messages: imported.messages.into_iter().map(message).collect(),
+        messages: imported.messages.into_iter().map(message_view).collect(),
     }
 }
 
-fn message(message: Message) -> ParseMessageView {
+fn message_view(message: Message) -> ParseMessageView {
     let options = message.fixes.iter().map(|fix| ParseOptionView {
         name: fix.option.to_owned(),
         value: fix.value.map(str::to_owned),

@@ -13,15 +13,17 @@ use confman_store::AuditPosition;
 use http::{Response, Uri};
 use tokio::time::{Instant, timeout_at};
 
-use super::config::{self, Subject};
+use super::config::{self, PollTarget};
 use super::effective;
-use super::watch::{begin, take_place};
-use crate::auth::access::may;
+use super::watch::{acquire_permit, resolve_start};
+use crate::auth::access::is_allowed;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, read_problem, refuse_parameters};
+use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
 use crate::http::response::reply;
-use crate::raft::read::Seen;
-use crate::tasks::watch::{Filter, Interest, Keys, Kinds, Listener, Start, Step, Watcher, parse_position};
+use crate::raft::read::ReadPoint;
+use crate::tasks::watch::{
+    ChangeKinds, Filter, KeySelector, Listener, WatchScope, WatchStart, Watcher, WatcherEvent, parse_position,
+};
 
 /// How much longer than others a request may take because it waits for a change.
 pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
@@ -35,9 +37,9 @@ pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
 
 /// Waits, if `call` asks for it. None once it is to be answered like any read: something has changed, or there is
 /// nothing to wait for. Otherwise the answer that nothing has. `waited` is how long that took.
-pub async fn wait(app: &App, call: &Call, waited: &mut Duration) -> Result<Option<Response<Body>>, Problem> {
-    let index = call.parameter("index");
-    let (wait, index) = match (call.wait()?, index) {
+pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Result<Option<Response<Body>>, Problem> {
+    let index = ctx.parameter("index");
+    let (wait, index) = match (ctx.wait()?, index) {
         (None, None) => return Ok(None),
         (Some(wait), Some(index)) => (wait, index),
         (Some(_), None) => {
@@ -55,36 +57,41 @@ pub async fn wait(app: &App, call: &Call, waited: &mut Duration) -> Result<Optio
     };
     // Requests that do not wait carry no room for it, and one that does takes no place from those who work.
     let began = Instant::now();
-    let changed = call.pausing(Box::pin(wait_after(app, call, wait, index))).await;
+    let changed = ctx.without_slot(Box::pin(wait_after(app, ctx, wait, index))).await;
     *waited = began.elapsed();
     changed
 }
 
 /// Waits until something has changed after `index`.
-async fn wait_after(app: &App, call: &Call, wait: Duration, index: &str) -> Result<Option<Response<Body>>, Problem> {
-    let give_up = Instant::now() + wait;
+async fn wait_after(
+    app: &App,
+    ctx: &RequestContext,
+    wait: Duration,
+    index: &str,
+) -> Result<Option<Response<Body>>, Problem> {
+    let deadline = Instant::now() + wait;
     let position = parse_position(index).filter(|position| position.seq == u32::MAX);
-    let asked = position.ok_or_else(|| bad_parameter("index", "must be a log index"))?;
-    refuse_parameters(call, &["version", "cursor"], "cannot be waited for")?;
-    if matches!(call.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
-        return view_after(app, call, asked, give_up).await;
+    let after = position.ok_or_else(|| bad_parameter("index", "must be a log index"))?;
+    reject_parameters(ctx, &["version", "cursor"], "cannot be waited for")?;
+    if matches!(ctx.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
+        return wait_for_view_change(app, ctx, after, deadline).await;
     }
-    let recursive = call.flag("recursive")?;
-    let Some(subject) = named(app, || config::subject(app, call)).await? else {
+    let recursive = ctx.flag("recursive")?;
+    let Some(target) = resolve_or_catch_up(app, || config::poll_target(app, ctx)).await? else {
         return Ok(None);
     };
-    let place = take_place(app, &call.actor()?.person.principal)?;
-    let _parked = call.park_connection();
-    let Start::After(position) = begin(app, Some(asked)).await? else {
+    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let _parked = ctx.park_connection();
+    let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
         return Ok(None);
     };
-    let (interest, filter) = narrowed(call, subject, recursive);
-    let mut watcher = app.feed.watch(place, interest, filter, position);
-    match timeout_at(give_up, change(app, call, &mut watcher)).await {
-        Ok(Awaited::Answerable) => Ok(None),
-        Ok(Awaited::Over) | Err(_) => {
-            let mut response = unchanged(app, watcher.seen_index()).await?;
-            reply::mark_negotiated(&mut response);
+    let (interest, filter) = watch_selection(ctx, target, recursive);
+    let mut watcher = app.feed.watch(permit, interest, filter, position);
+    match timeout_at(deadline, wait_for_change(app, ctx, &mut watcher)).await {
+        Ok(WaitOutcome::Changed) => Ok(None),
+        Ok(WaitOutcome::Closed) | Err(_) => {
+            let mut response = unchanged_response(app, watcher.seen_index()).await?;
+            reply::set_vary_accept(&mut response);
             Ok(Some(response))
         }
     }
@@ -92,92 +99,95 @@ async fn wait_after(app: &App, call: &Call, wait: Duration, index: &str) -> Resu
 
 /// Waits until something that a namespace sees may have changed after `asked`, be it inherited. Only the namespaces that it inherits
 /// from count, so whoever may read the view learns of no other.
-async fn view_after(
+async fn wait_for_view_change(
     app: &App,
-    call: &Call,
-    asked: AuditPosition,
-    give_up: Instant,
+    ctx: &RequestContext,
+    after: AuditPosition,
+    deadline: Instant,
 ) -> Result<Option<Response<Body>>, Problem> {
-    let Some(namespace) = named(app, || effective::viewed(app, call)).await? else {
+    let Some(namespace) = resolve_or_catch_up(app, || effective::target_namespace(app, ctx)).await? else {
         return Ok(None);
     };
-    let place = take_place(app, &call.actor()?.person.principal)?;
-    let _parked = call.park_connection();
-    let Start::After(position) = begin(app, Some(asked)).await? else {
+    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let _parked = ctx.park_connection();
+    let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
         return Ok(None);
     };
-    let mut listener = Listener::new(app.feed.clone(), place, &namespace);
+    let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
     loop {
         // What is applied later may not be in the revision.
         let applied = app.reader.state().applied().map_or(0, |applied| applied.index);
         let revision = effective::current_revision(app, &namespace)?;
-        if revision > position.index || effective::viewed(app, call)?.as_ref() != Some(&namespace) {
+        if revision > position.index || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace) {
             return Ok(None);
         }
-        match timeout_at(give_up, listener.heard()).await {
+        match timeout_at(deadline, listener.changed()).await {
             Ok(true) => {}
-            Ok(false) | Err(_) => return unchanged(app, applied.max(position.index)).await.map(Some),
+            Ok(false) | Err(_) => return unchanged_response(app, applied.max(position.index)).await.map(Some),
         }
     }
 }
 
 /// What `look` finds that the path names. The role may be newer than what this node has applied.
-async fn named<T>(app: &App, look: impl Fn() -> Result<Option<T>, Problem>) -> Result<Option<T>, Problem> {
-    if let Some(found) = look()? {
+async fn resolve_or_catch_up<T>(
+    app: &App,
+    resolve: impl Fn() -> Result<Option<T>, Problem>,
+) -> Result<Option<T>, Problem> {
+    if let Some(found) = resolve()? {
         return Ok(Some(found));
     }
-    app.caught_up().await?;
-    look()
+    app.read_barrier().await?;
+    resolve()
 }
 
-fn narrowed(call: &Call, subject: Subject, recursive: bool) -> (Interest, Filter) {
-    let keys = match (subject.key, call.parameter("prefix")) {
-        (Some(key), _) => Keys::One(key),
-        (None, Some(prefix)) => Keys::Prefix(prefix.to_owned()),
-        (None, None) => Keys::All,
+fn watch_selection(ctx: &RequestContext, target: PollTarget, recursive: bool) -> (WatchScope, Filter) {
+    let keys = match (target.key, ctx.parameter("prefix")) {
+        (Some(key), _) => KeySelector::One(key),
+        (None, Some(prefix)) => KeySelector::Prefix(prefix.to_owned()),
+        (None, None) => KeySelector::All,
     };
-    let interest = Interest {
-        namespace: subject.namespace,
-        recursive: recursive && !matches!(keys, Keys::One(_)),
+    let interest = WatchScope {
+        namespace: target.namespace,
+        recursive: recursive && !matches!(keys, KeySelector::One(_)),
     };
-    let kinds = Kinds::VALUES;
+    let kinds = ChangeKinds::VALUES;
     (interest, Filter { kinds, keys })
 }
 
 /// What waiting came to.
-enum Awaited {
+enum WaitOutcome {
     /// The read has something to say: a change, or that it may not be read any more.
-    Answerable,
+    Changed,
     /// Nothing will change here.
-    Over,
+    Closed,
 }
 
-async fn change(app: &App, call: &Call, watcher: &mut Watcher) -> Awaited {
+async fn wait_for_change(app: &App, ctx: &RequestContext, watcher: &mut Watcher) -> WaitOutcome {
     let may_read = |path: &NamespacePath| {
         let namespaces = app.reader.state().namespaces();
-        call.actor()
-            .is_ok_and(|actor| may(&namespaces, actor, Action::ReadPublished, path))
+        ctx.actor()
+            .is_ok_and(|actor| is_allowed(&namespaces, actor, Action::ReadPublished, path))
     };
     loop {
         match watcher.next().await {
-            Step::Change(change) if may_read(&change.namespace) => return Awaited::Answerable,
-            Step::Change(_) => {}
-            Step::Woken if may_read(&watcher.interest().namespace) => {}
-            Step::Woken => return Awaited::Answerable,
-            Step::Closed(_) => return Awaited::Over,
+            WatcherEvent::Change(change) if may_read(&change.namespace) => return WaitOutcome::Changed,
+            WatcherEvent::Change(_) => {}
+            WatcherEvent::Woken if may_read(&watcher.interest().namespace) => {}
+            WatcherEvent::Woken => return WaitOutcome::Changed,
+            WatcherEvent::Closed(_) => return WaitOutcome::Closed,
         }
     }
 }
 
 /// Nothing has changed up to `index`, which this answer names: the client goes on from there, so it must not be one that nobody has
 /// looked at yet.
-async fn unchanged(app: &App, index: u64) -> Result<Response<Body>, Problem> {
-    let seen = app.reader.prepare(Consistency::Stale).await;
-    let seen = Seen {
+async fn unchanged_response(app: &App, index: u64) -> Result<Response<Body>, Problem> {
+    let read_point = app.reader.wait_for(Consistency::Stale).await;
+    let read_point = ReadPoint {
         index,
-        ..seen.map_err(|error| read_problem(&error))?
+        ..read_point.map_err(|error| read_problem(&error))?
     };
     let mut response = reply::not_modified();
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }

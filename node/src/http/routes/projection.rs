@@ -26,66 +26,67 @@ use http::Response;
 use super::collisions::oldest_first;
 use super::effective::layers;
 use crate::auth::access::lineage;
+pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::reply;
-use crate::raft::validate::{JudgeError, layout};
+use crate::raft::validate::{ValidationError, layout};
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 
 /// The published values of a namespace that is projected.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let namespace = namespace(call)?;
-    let format = call.parameter("format").and_then(ProjectionFormat::parse);
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let namespace = namespace_parameter(ctx)?;
+    let format = ctx.parameter("format").and_then(ProjectionFormat::parse);
     let format = format.ok_or_else(|| {
-        let known = ProjectionFormat::ALL.map(ProjectionFormat::name).join(", ");
-        bad_parameter("format", "must name a format").limit(format!("one of: {known}"))
+        let allowed = ProjectionFormat::ALL.map(ProjectionFormat::name).join(", ");
+        bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
-    let is_effective = call.flag("effective")?;
-    let seen = app.caught_up().await?;
+    let is_effective = ctx.flag("effective")?;
+    let read_point = app.read_barrier().await?;
     check_projected(app.reader.state(), &namespace)?;
     let schemas = app.schemas(&namespace)?;
-    let room = PageBudget {
+    let budget = PageBudget {
         items: limits::VIEW.value,
         bytes: limits::VIEW_BYTES.value,
     };
-    let (versions, more) = app
-        .list(move |view| {
+    let (versions, has_more) = app
+        .read_blocking(move |view| {
             let layers = if is_effective {
                 layers(view, &namespace)
             } else {
                 vec![namespace]
             };
-            let (mut versions, mut room) = (Vec::new(), room);
-            let more = view.effective_versions(&layers, None, &mut room, |version| versions.push(version))?;
+            let (mut versions, mut budget) = (Vec::new(), budget);
+            let has_more = view.effective_versions(&layers, None, &mut budget, |version| versions.push(version))?;
             if let Some(layout) = layout(format) {
                 oldest_first(view, &layers, layout, &mut versions)?;
             }
-            Ok((versions, more.is_some()))
+            Ok((versions, has_more.is_some()))
         })
         .await?;
-    if more {
+    if has_more {
         return Err(too_large());
     }
-    let projection = crate::http::off_thread(move || project(versions, &schemas, format)).await??;
+    let projection = crate::http::run_blocking(move || project(versions, &schemas, format)).await??;
     reply::json(&Projection {
-        index: seen.index,
+        index: read_point.index,
         ..projection
     })
 }
 
 /// How a namespace stands.
-pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let path = namespace(call)?;
-    app.caught_up().await?;
-    let (judge, rotation, counted) = (app.judge.clone(), app.rotation.clone(), path.clone());
-    let most = NamespaceStatus::MAX_COUNT;
+pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let path = namespace_parameter(ctx)?;
+    app.read_barrier().await?;
+    let (validator, rotation, namespace_path) = (app.judge.clone(), app.rotation.clone(), path.clone());
+    let max_count = NamespaceStatus::MAX_COUNT;
     let (keys, pending_requests, rotation_due) = app
-        .list(move |view| {
+        .read_blocking(move |view| {
             Ok((
-                view.count_live(&counted, most)?,
-                view.count_open_requests(&counted, most)?,
-                rotation.due_keys(&counted)?,
+                view.count_live(&namespace_path, max_count)?,
+                view.count_open_requests(&namespace_path, max_count)?,
+                rotation.due_keys(&namespace_path)?,
             ))
         })
         .await?;
@@ -93,7 +94,7 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
     let last = state
         .namespace(&path)
         .and_then(|found| found.governance_request.clone());
-    let governance = pending(state, last.as_ref()).map_err(|error| storage_problem(&error))?;
+    let governance = pending_governance(state, last.as_ref()).map_err(|error| storage_problem(&error))?;
     let is_undelegated = is_undelegated(state, &path);
     let failing_webhooks = failing_webhooks(state, &path).map_err(|error| storage_problem(&error))?;
     let (lineage, now) = (lineage(&state.namespaces(), &path), now());
@@ -101,7 +102,7 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
         .iter()
         .filter_map(|it| it.settings.governance.freeze.as_ref()?.from);
     let next_freeze = starts.filter(|from| *from > now).min();
-    let violations = crate::http::off_thread(move || judge.violations(&path)).await?;
+    let violations = crate::http::run_blocking(move || validator.violations(&path)).await?;
     reply::json(&NamespaceStatus {
         keys,
         pending_requests,
@@ -114,8 +115,8 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
         violations: match violations {
             Ok(violations) => violations,
             // Too much to look at.
-            Err(JudgeError::Refused(_)) => None,
-            Err(error @ (JudgeError::State(_) | JudgeError::Secret(_) | JudgeError::TakesLong)) => {
+            Err(ValidationError::Refused(_)) => None,
+            Err(error @ (ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong)) => {
                 return Err(storage_problem(&error));
             }
         },
@@ -137,15 +138,18 @@ fn failing_webhooks(state: &StateReader, path: &NamespacePath) -> Result<Vec<Fai
     };
     let targets = webhooks_view(state, &namespace)?.status.into_iter();
     let failing = targets.filter(|target| matches!(target.state, TargetState::Failing | TargetState::Gone));
-    let told = failing.map(|target| FailingWebhook {
+    let reports = failing.map(|target| FailingWebhook {
         name: target.name,
         last_result: target.last_result.unwrap_or_default(),
     });
-    Ok(told.collect())
+    Ok(reports.collect())
 }
 
 /// What an object has asked for last, where others still decide about it.
-pub(super) fn pending(state: &StateReader, last: Option<&RequestId>) -> Result<Option<PendingGovernance>, ReadError> {
+pub(super) fn pending_governance(
+    state: &StateReader,
+    last: Option<&RequestId>,
+) -> Result<Option<PendingGovernance>, ReadError> {
     let request = match last {
         Some(id) => state.request(id)?,
         None => None,
@@ -166,8 +170,8 @@ pub(super) fn pending(state: &StateReader, last: Option<&RequestId>) -> Result<O
     }))
 }
 
-pub(super) fn namespace(call: &Call) -> Result<NamespacePath, Problem> {
-    target::namespace(call.parameter("namespace").unwrap_or_default())
+pub(super) fn namespace_parameter(ctx: &RequestContext) -> Result<NamespacePath, Problem> {
+    target::namespace(ctx.parameter("namespace").unwrap_or_default())
 }
 
 /// The operator reads published values of those namespaces only that name it as a reader themselves. Whoever governs one
@@ -186,14 +190,15 @@ pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Resu
 
 /// The files of `versions`, without what the schemas hide now or did when it was published.
 fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat) -> Result<Projection, Problem> {
-    let found = versions.len();
-    let is_open = |version: &Version| {
+    let total = versions.len();
+    let is_public = |version: &Version| {
         let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
         !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_hidden()
     };
-    let open: Vec<_> = versions.into_iter().filter(is_open).collect();
+    let public: Vec<_> = versions.into_iter().filter(is_public).collect();
     let values = || {
-        open.iter()
+        public
+            .iter()
             .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
     };
     let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
@@ -219,10 +224,10 @@ fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat
             data.insert("config.properties".to_owned(), properties::render(values()));
         }
         None if format == ProjectionFormat::Yaml => {
-            let text = reply::to_yaml(object(values()).as_bytes())?;
+            let text = reply::to_yaml(json_object(values()).as_bytes())?;
             data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
         }
-        None => drop(data.insert("config.json".to_owned(), object(values()))),
+        None => drop(data.insert("config.json".to_owned(), json_object(values()))),
     }
     let bytes = data.values().map(String::len).sum::<usize>()
         + binary_data
@@ -236,7 +241,7 @@ fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat
         index: 0,
         data,
         binary_data,
-        withheld: found - open.len(),
+        withheld: total - public.len(),
         omitted: omitted.iter().map(omitted_key).collect(),
     })
 }
@@ -249,7 +254,7 @@ fn omitted_key(error: &RenderError) -> OmittedKey {
 }
 
 /// One JSON object with a line for each key.
-fn object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
+fn json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     let lines: Vec<_> = values
         .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))
         .collect();
@@ -281,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn each_format_has_its_files() {
+    fn each_format_renders_expected_files() {
         let versions = || {
             vec![
                 version("limits", json(r#"{"burst":5}"#)),
@@ -305,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn every_format_handles_awkward_keys_and_names_those_it_leaves_out() {
+    fn unusual_keys_are_rendered_or_reported_omitted() {
         let keys = [
             "Logging:LogLevel",
             "UID",
@@ -317,29 +322,29 @@ mod tests {
             "<<",
             "1e3",
         ];
-        let shown = |format| projected(keys.map(|key| version(key, json("1"))).to_vec(), format).expect("files");
+        let render = |format| projected(keys.map(|key| version(key, json("1"))).to_vec(), format).expect("files");
         let omitted = |files: &Projection| files.omitted.iter().map(|it| it.key.to_string()).collect::<Vec<_>>();
         let expected = BTreeMap::from(keys.map(|key| (key.to_owned(), 1)));
-        let object = serde_json::from_str(&shown(ProjectionFormat::Json).data["config.json"]);
+        let object = serde_json::from_str(&render(ProjectionFormat::Json).data["config.json"]);
         assert_eq!(object.ok().as_ref(), Some(&expected));
-        let document = serde_yaml::from_str(&shown(ProjectionFormat::Yaml).data["config.yaml"]);
+        let document = serde_yaml::from_str(&render(ProjectionFormat::Yaml).data["config.yaml"]);
         assert_eq!(document.ok().as_ref(), Some(&expected));
-        let properties = &shown(ProjectionFormat::Properties).data["config.properties"];
+        let properties = &render(ProjectionFormat::Properties).data["config.properties"];
         assert!(properties.starts_with("Logging\\:LogLevel=1\n"), "{properties}");
-        let files = shown(ProjectionFormat::Keys);
+        let files = render(ProjectionFormat::Keys);
         assert_eq!(
             files.data.keys().collect::<Vec<_>>(),
             ["1e3", "Logging__LogLevel", "UID", "routes.0.id", "yes"]
         );
         assert_eq!(omitted(&files), [keys[2], "größe", "*", "<<"]);
-        let env = shown(ProjectionFormat::Dotenv);
+        let env = render(ProjectionFormat::Dotenv);
         assert!(env.data["config.env"].contains("\nroutes_0_id=1\n"), "{env:?}");
         assert_eq!(omitted(&env), ["UID", "größe", "*"]);
-        assert_eq!(omitted(&shown(ProjectionFormat::DotenvDocker)), ["größe"]);
+        assert_eq!(omitted(&render(ProjectionFormat::DotenvDocker)), ["größe"]);
     }
 
     #[test]
-    fn what_is_sensitive_or_sealed_is_left_out_and_counted() {
+    fn sensitive_and_encrypted_values_are_withheld() {
         let sealed = json("1")
             .with_envelope(vec![7; 40], "first", Digest::of(b"x"))
             .expect("an envelope");
@@ -356,22 +361,22 @@ mod tests {
             flagged,
             version("open", json("4")),
         ];
-        let shown = projected(versions, ProjectionFormat::Keys).expect("files");
+        let projection = projected(versions, ProjectionFormat::Keys).expect("files");
         assert_eq!(
-            shown.data.into_iter().collect::<Vec<_>>(),
+            projection.data.into_iter().collect::<Vec<_>>(),
             [("open".to_owned(), "4".to_owned())]
         );
-        assert_eq!(shown.withheld, 3);
+        assert_eq!(projection.withheld, 3);
     }
 
     #[test]
-    fn too_many_bytes_are_refused_and_never_cut() {
+    fn oversized_projection_is_rejected_not_truncated() {
         let half = "x".repeat(limits::PROJECTION.value / 2);
         let text =
             |key: &str, more: &str| version(key, ConfigValue::from_text(&format!("{half}{more}")).expect("a value"));
         let fits = vec![text("a", ""), text("b", "")];
         assert!(projected(fits, ProjectionFormat::Keys).is_ok());
-        let refused = projected(vec![text("a", ""), text("b", "x")], ProjectionFormat::Keys);
-        assert_eq!(refused.expect_err("too large").kind(), Some(ProblemType::TooLarge));
+        let rejected = projected(vec![text("a", ""), text("b", "x")], ProjectionFormat::Keys);
+        assert_eq!(rejected.expect_err("too large").kind(), Some(ProblemType::TooLarge));
     }
 }

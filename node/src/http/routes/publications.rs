@@ -19,25 +19,25 @@ use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
 use super::effective::layers;
-use super::projection::{check_projected, namespace};
+use super::projection::{check_projected, namespace_parameter};
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 
 /// Versions of one key that are read, the newest first. Whatever is older was replaced long ago.
 const MAX_VERSIONS: usize = 64;
 
 /// The publications in a range of the log, oldest first.
-pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let index = |name| {
-        let index = call.parameter(name).and_then(|text| text.parse::<u64>().ok());
+        let index = ctx.parameter(name).and_then(|text| text.parse::<u64>().ok());
         index.ok_or_else(|| bad_parameter(name, "must be a log index"))
     };
     let range = index("after")?.saturating_add(1)..=index("upTo")?;
-    let (namespace, is_effective) = (namespace(call)?, call.flag("effective")?);
-    let keys_of = call.parameter("keysOf").map(RequestId::parse).transpose();
+    let (namespace, is_effective) = (namespace_parameter(ctx)?, ctx.flag("effective")?);
+    let keys_of = ctx.parameter("keysOf").map(RequestId::parse).transpose();
     let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
-    app.caught_up().await?;
+    app.read_barrier().await?;
     let state = app.reader.state();
     let watch = state
         .namespace(&namespace)
@@ -46,7 +46,7 @@ pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Bod
         check_projected(state, &namespace)?;
     }
     let schemas = app.schemas(&namespace)?;
-    let items = app.list(move |view| {
+    let items = app.read_blocking(move |view| {
         let layers = if is_effective {
             layers(view, &namespace)
         } else {
@@ -93,8 +93,8 @@ fn publications(
                 if range.contains(&index) {
                     let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).is_hidden();
                     let publication = match found.entry(index) {
-                        Entry::Occupied(known) => known.into_mut(),
-                        Entry::Vacant(place) => place.insert(publication(view, version)?),
+                        Entry::Occupied(occupied) => occupied.into_mut(),
+                        Entry::Vacant(vacant) => vacant.insert(publication(view, version)?),
                     };
                     publication.is_replaced |= age > 0;
                     publication.withheld_keys += usize::from(is_withheld);
@@ -112,14 +112,14 @@ fn is_overridden(
     (layers, layer): (&[NamespacePath], usize),
     key: &ConfigKey,
 ) -> Result<bool, ReadError> {
-    let Some(shown) = view.effective_version(layers, key)? else {
+    let Some(effective) = view.effective_version(layers, key)? else {
         return Ok(false);
     };
     let is_final = view
-        .described_entry(&shown.namespace, key)?
+        .described_entry(&effective.namespace, key)?
         .is_some_and(|entry| entry.meta.is_final);
-    let place = layers.iter().position(|namespace| *namespace == shown.namespace);
-    Ok(place.is_some_and(|place| place < layer || (place > layer && is_final)))
+    let effective_layer = layers.iter().position(|namespace| *namespace == effective.namespace);
+    Ok(effective_layer.is_some_and(|effective_layer| effective_layer < layer || (effective_layer > layer && is_final)))
 }
 
 fn publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {

@@ -1,10 +1,10 @@
 //! Publish requests: read, listed, opened and decided.
 
 pub mod decide;
+mod denials;
 mod impact;
 pub mod list;
 pub mod open;
-mod refusals;
 mod restore;
 mod review;
 
@@ -22,43 +22,42 @@ use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
 
-use crate::auth::access::{Namespaces, lineage, may};
-use crate::auth::known::Known;
+use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
-use crate::http::extract::call::{Call, Caller, not_found, storage_problem};
+use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
 /// One request, for whoever may read the namespace it is for.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let id = target::request_id(call.path().strip_prefix(PREFIX).unwrap_or(""))?;
-    let (state, actor) = (app.reader.state(), call.actor()?);
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let id = target::request_id(ctx.path().strip_prefix(PREFIX).unwrap_or(""))?;
+    let (state, actor) = (app.reader.state(), ctx.actor()?);
     let may_read = |namespaces: &Namespaces, request: &PublishRequest| {
-        may(namespaces, actor, Action::ReadPublished, &request.namespace)
+        is_allowed(namespaces, actor, Action::ReadPublished, &request.namespace)
     };
     let is_visible = |namespaces: &Namespaces| {
         let request = state.request(&id).ok().flatten();
         request.is_some_and(|request| may_read(namespaces, &request))
     };
-    let seen = app.fresh_for(call, is_visible).await?;
+    let read_point = app.wait_for_consistency(ctx, is_visible).await?;
     let request = state.request(&id).map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| may_read(&state.namespaces(), request));
     let request = request.ok_or_else(not_found)?;
-    let is_kubernetes_login =
-        matches!(&call.caller, Caller::Known(_, credential) if credential.login_token().is_some());
+    let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
     let (caller, at) = (actor.clone(), app.judge.applied());
     let (request, refusals) = if request.state.is_final() && request.terms.undo_window.is_none() {
         (request, None)
     } else {
-        app.list(move |view| {
-            let refusals = refusals::of(view, at, &request, (&caller, is_kubernetes_login))?;
+        app.read_blocking(move |view| {
+            let refusals = denials::for_caller(view, at, &request, (&caller, is_kubernetes_login))?;
             Ok((request, Some(refusals)))
         })
         .await?
     };
     let state = request.state;
-    let mut view = reviewed(app, request, Some(actor)).await?;
+    let mut view = view_with_review(app, request, Some(actor)).await?;
     // It may have been decided in between.
     if let Some(review) = view
         .review
@@ -67,23 +66,27 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     {
         review.refusals = refusals;
     }
-    reply::json_as_of(seen, &view)
+    reply::json_with_freshness(read_point, &view)
 }
 
 /// A request with what reviewers need to know of it, for whoever may see that; its impact as far as `caller` may.
-pub(super) async fn reviewed(
+pub(super) async fn view_with_review(
     app: &App,
     found: PublishRequest,
-    caller: Option<&Known>,
+    caller: Option<&AuthenticatedCaller>,
 ) -> Result<PublishRequestView, Problem> {
-    let (caller, judge) = (caller.cloned(), app.judge.clone());
+    let (caller, validator) = (caller.cloned(), app.judge.clone());
     let (review, warnings, request) = app
-        .list(move |view| {
+        .read_blocking(move |view| {
             // What else is shown is of this moment, so the request must be, too.
             let request = view.request(&found.id)?.unwrap_or(found);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             if request.state.is_final() {
-                return Ok((review::of(view, &request, None, &may_read)?, Vec::new(), request));
+                return Ok((
+                    review::review_view(view, &request, None, &may_read)?,
+                    Vec::new(),
+                    request,
+                ));
             }
             let mut current = request.clone();
             let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
@@ -91,11 +94,11 @@ pub(super) async fn reviewed(
             if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
                 current.raise_requirements(effect, &cluster);
             }
-            let mut review = review::of(view, &current, effect.as_ref(), &may_read)?;
-            let warnings = judge.warnings_of_effect(view, &current, effect.as_ref(), &may_read)?;
+            let mut review = review::review_view(view, &current, effect.as_ref(), &may_read)?;
+            let warnings = validator.warnings_for_effect(view, &current, effect.as_ref(), &may_read)?;
             if let Some(effect) = &effect {
-                review.impact = caller.is_some().then(|| impact::of(effect, &may_read));
-                let indirect = impact::indirect_changes(&judge, view, &request, effect, &may_read)?;
+                review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
+                let indirect = impact::indirect_changes(&validator, view, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
             }
             Ok((review, warnings, request))
@@ -108,41 +111,41 @@ pub(super) async fn reviewed(
         undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),
         warnings,
-        ..view_of(request)?
+        ..request_view(request)?
     })
 }
 
 /// The answer to a write that made or changed `request` at log index `index`: with its warnings, if it is still open.
-pub(super) async fn written(
+pub(super) async fn view_after_write(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     request: PublishRequest,
     index: u64,
 ) -> Result<PublishRequestView, Problem> {
     if request.state.is_final() || request.spec().is_none() {
-        return view_of(request);
+        return request_view(request);
     }
     // The write has happened, so a node that lags answers all the same, from what it has.
-    let _ = app.reader.prepare(Consistency::AtLeast(index)).await;
-    let (caller, judge) = (call.actor()?.clone(), app.judge.clone());
-    let found = app.list(move |view| {
+    let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
+    let (caller, validator) = (ctx.actor()?.clone(), app.judge.clone());
+    let found = app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
-        Ok((judge.request_warnings(view, &request, &may_read)?, request))
+        Ok((validator.request_warnings(view, &request, &may_read)?, request))
     });
     let (warnings, request) = found.await?;
     Ok(PublishRequestView {
         warnings,
-        ..view_of(request)?
+        ..request_view(request)?
     })
 }
 
 /// Without a `caller` no namespace below is named: the operator shows the answer to whoever may read an object.
-fn may_read(view: &SnapshotView<'_>, caller: Option<&Known>, path: &NamespacePath) -> bool {
-    caller.is_some_and(|caller| may(view.namespaces(), caller, Action::ReadPublished, path))
+fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path: &NamespacePath) -> bool {
+    caller.is_some_and(|caller| is_allowed(view.namespaces(), caller, Action::ReadPublished, path))
 }
 
 /// A request as readers see it.
-fn view_of(request: PublishRequest) -> Result<PublishRequestView, Problem> {
-    let damaged = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
-    PublishRequestView::of(request).ok_or_else(damaged)
+fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
+    let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
+    PublishRequestView::of(request).ok_or_else(corrupt)
 }

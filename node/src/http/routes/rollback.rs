@@ -10,67 +10,67 @@ use confman_core::proposal::{Command, RollBackEntry};
 use confman_core::publish_request::PublishRequest;
 use http::{Response, StatusCode};
 
-use super::publish_requests::written;
-use super::write::{self, Incoming};
+use super::publish_requests::view_after_write;
+use super::write::{self, IncomingWrite};
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 
 const PREFIX: &str = "/api/v1/rollback";
 
 /// The key is in the path.
-pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
-    let incoming = write::begin(app, call, body, Action::Rollback, &target.namespace).await?;
-    body::expect_json(call.headers())?;
-    let asked: RollbackBody = body::parse_request(&incoming.bytes)?;
-    propose(app, call, incoming, target, asked).await
+pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let incoming = write::begin(app, ctx, body, Action::Rollback, &target.namespace).await?;
+    body::expect_json(ctx.headers())?;
+    let rollback: RollbackBody = body::parse_request(&incoming.bytes)?;
+    propose(app, ctx, incoming, target, rollback).await
 }
 
 /// The key is in the body.
-pub async fn roll_back_named(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let bytes = body::read(call, body).await?;
+pub async fn roll_back_named(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let bytes = body::read(ctx, body).await?;
     let NamedRollbackBody {
         namespace,
         key,
         to_version,
         comment,
-    } = body::peek_request(call, &bytes)?;
-    let incoming = write::begin(app, call, Body::from(bytes), Action::Rollback, &namespace).await?;
-    let asked = RollbackBody { to_version, comment };
-    propose(app, call, incoming, KeyTarget { namespace, key }, asked).await
+    } = body::peek_request(ctx, &bytes)?;
+    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Rollback, &namespace).await?;
+    let rollback = RollbackBody { to_version, comment };
+    propose(app, ctx, incoming, KeyTarget { namespace, key }, rollback).await
 }
 
 /// 200 with the new version, or 202 with the request that waits for others.
 async fn propose(
     app: &App,
-    call: &Call,
-    incoming: Incoming,
+    ctx: &RequestContext,
+    incoming: IncomingWrite,
     target: KeyTarget,
-    asked: RollbackBody,
+    rollback: RollbackBody,
 ) -> Result<Response<Body>, Problem> {
     let earlier = || {
         let version = app
             .reader
             .state()
-            .version(&target.namespace, &target.key, asked.to_version)?;
+            .version(&target.namespace, &target.key, rollback.to_version)?;
         Ok(version.and_then(|version| version.value))
     };
-    let warnings = write::warnings(app, call, &target, earlier).await?;
+    let warnings = write::warnings(app, ctx, &target, earlier).await?;
     let command = Command::RollBackEntry(RollBackEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
         key: target.key.clone(),
-        to_version: asked.to_version,
-        comment: asked.comment,
+        to_version: rollback.to_version,
+        comment: rollback.comment,
         verdict: None,
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    if let Outcome::Request(request) = &accepted.outcome {
-        let view = written(app, call, PublishRequest::clone(request), accepted.index).await?;
-        return write::answer(StatusCode::ACCEPTED, &view, accepted.index);
+    let result = write::propose(app, incoming, command).await?;
+    if let Outcome::Request(request) = &result.outcome {
+        let view = view_after_write(app, ctx, PublishRequest::clone(request), result.index).await?;
+        return write::json_response(StatusCode::ACCEPTED, &view, result.index);
     }
-    let mut view = write::written(target, &accepted.outcome)?;
+    let mut view = write::written_view(target, &result.outcome)?;
     view.warnings = warnings;
-    write::answer(StatusCode::OK, &view, accepted.index)
+    write::json_response(StatusCode::OK, &view, result.index)
 }

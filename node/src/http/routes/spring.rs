@@ -17,15 +17,15 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::Response;
 
 use super::effective::revision;
-use crate::auth::access::{Namespaces, layers, may};
-use crate::auth::known::Known;
-use crate::http::extract::call::{Call, not_found};
+use crate::auth::access::{Namespaces, is_allowed, layers};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
-use crate::http::{App, off_thread, open};
+use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 
 /// A namespace that the application reads.
-struct Place {
+struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,
     is_readable: bool,
@@ -34,48 +34,54 @@ struct Place {
 }
 
 /// A live key as it is stored.
-struct Row {
+struct StoredKey {
     version: Version,
     is_final: bool,
     is_visible: bool,
 }
 
 /// The rows of each place, and their revision.
-struct Contents {
-    places: Vec<(Place, Vec<Row>)>,
+struct SourceContents {
+    sources: Vec<(SourceNamespace, Vec<StoredKey>)>,
     revision: u64,
 }
 
 /// The environment of an application. Every version of the protocol takes this JSON, so `Accept` is not looked at.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let path = call.path().strip_prefix("/spring/").ok_or_else(not_found)?;
-    let target = SpringTarget::parse(path, call.route.id == RouteId::SpringLabelled)?;
-    let actor = call.actor()?;
-    let may_read = |namespaces: &Namespaces| places(namespaces, actor, &target).is_ok();
-    let seen = app.fresh_for(call, may_read).await?;
-    let (actor, wanted) = (actor.clone(), target.clone());
-    let contents = app.list(move |view| match places(view.namespaces(), &actor, &wanted) {
-        Ok(places) => Ok(contents(view, places)?.ok_or_else(|| SpringError::TooLarge.problem())),
-        Err(problem) => Ok(Err(problem)),
-    });
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let path = ctx.path().strip_prefix("/spring/").ok_or_else(not_found)?;
+    let target = SpringTarget::parse(path, ctx.route.id == RouteId::SpringLabelled)?;
+    let actor = ctx.actor()?;
+    let may_read = |namespaces: &Namespaces| source_namespaces(namespaces, actor, &target).is_ok();
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
+    let (actor, requested) = (actor.clone(), target.clone());
+    let contents = app.read_blocking(
+        move |view| match source_namespaces(view.namespaces(), &actor, &requested) {
+            Ok(sources) => Ok(read_sources(view, sources)?.ok_or_else(|| SpringError::TooLarge.problem())),
+            Err(problem) => Ok(Err(problem)),
+        },
+    );
     let contents = contents.await??;
     let secrets = app.judge.secrets().clone();
-    let mut response = off_thread(move || respond(target, contents, &secrets)).await??;
-    reply::mark_seen(&mut response, seen);
+    let mut response = run_blocking(move || respond(target, contents, &secrets)).await??;
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
 /// The namespaces of the profiles, then of the applications, then their ancestors: highest precedence first.
-fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Result<Vec<Place>, Problem> {
-    let is_readable = |path: &NamespacePath| may(namespaces, actor, Action::ReadPublished, path);
+fn source_namespaces(
+    namespaces: &Namespaces,
+    actor: &AuthenticatedCaller,
+    target: &SpringTarget,
+) -> Result<Vec<SourceNamespace>, Problem> {
+    let is_readable = |path: &NamespacePath| is_allowed(namespaces, actor, Action::ReadPublished, path);
     let profiles = target.profile_namespaces();
     let profiles: Vec<_> = profiles.filter(|(path, _)| namespaces.contains_key(path)).collect();
     let mut inherited = BTreeSet::new();
     for application in &target.applications {
         let own = profiles.iter().map(|(path, _)| path);
         let mut views: Vec<_> = own.filter(|path| path.parent().as_ref() == Some(application)).collect();
-        let is_known = namespaces.contains_key(application) && is_readable(application);
-        if !is_known && !views.iter().any(|view| is_readable(view)) {
+        let is_accessible = namespaces.contains_key(application) && is_readable(application);
+        if !is_accessible && !views.iter().any(|view| is_readable(view)) {
             let detail = format!(
                 "{application} is no namespace that the caller may read; create it and grant the viewer role. In the \
                  root, - is a slash and -- a hyphen"
@@ -83,8 +89,9 @@ fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Resu
             return Err(Problem::new(ProblemType::NotFound, detail).field("application"));
         }
         // Not 404, and not left out: the application would start with the configuration of another environment.
-        if let Some(closed) = views.iter().find(|view| !is_readable(view)) {
-            let detail = format!("the caller may not read {closed}; grant the viewer role there, or drop the profile");
+        if let Some(unreadable) = views.iter().find(|view| !is_readable(view)) {
+            let detail =
+                format!("the caller may not read {unreadable}; grant the viewer role there, or drop the profile");
             return Err(Problem::new(ProblemType::Forbidden, detail).field("profiles"));
         }
         if views.is_empty() {
@@ -97,7 +104,7 @@ fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Resu
     let ancestors: Vec<_> = inherited.iter().map(|path| (path.clone(), None)).collect();
     let all = ancestors.into_iter().chain(applications).chain(profiles).rev();
     let all = all.filter(|(path, _)| inherited.remove(path));
-    let place = |(namespace, profile)| Place {
+    let source = |(namespace, profile)| SourceNamespace {
         is_readable: is_readable(&namespace),
         is_isolated: namespaces
             .get(&namespace)
@@ -105,68 +112,72 @@ fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Resu
         namespace,
         profile,
     };
-    Ok(all.map(place).collect())
+    Ok(all.map(source).collect())
 }
 
 /// The own keys of each place; none if they are more than a view may have.
-fn contents(view: &SnapshotView<'_>, places: Vec<Place>) -> Result<Option<Contents>, ReadError> {
+fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
     // What the caller sees of the places above those that they may read.
-    let readable = places.iter().filter(|place| place.is_readable);
+    let readable = sources.iter().filter(|source| source.is_readable);
     let mut views: Vec<_> = readable.map(|it| layers(view.namespaces(), &it.namespace)).collect();
-    let is_closed = |path: &NamespacePath| places.iter().any(|it| !it.is_readable && it.namespace == *path);
-    views.retain(|layers| layers.get(1).is_some_and(is_closed));
-    let mut room = PageBudget {
+    let is_unreadable = |path: &NamespacePath| sources.iter().any(|it| !it.is_readable && it.namespace == *path);
+    views.retain(|layers| layers.get(1).is_some_and(is_unreadable));
+    let mut budget = PageBudget {
         items: limits::VIEW.value,
         bytes: limits::VIEW_BYTES.value,
     };
-    let mut contents = Contents {
-        places: Vec::new(),
+    let mut contents = SourceContents {
+        sources: Vec::new(),
         revision: 0,
     };
-    for place in places {
-        let (mut versions, own) = (Vec::new(), std::slice::from_ref(&place.namespace));
-        let is_full = room.is_used_up();
-        let rest = view.effective_versions(own, None, &mut room, |version| versions.push(version))?;
+    for source in sources {
+        let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
+        let is_full = budget.is_used_up();
+        let rest = view.effective_versions(own, None, &mut budget, |version| versions.push(version))?;
         if is_full || rest.is_some() {
             return Ok(None);
         }
         let rows = versions.into_iter().map(|version| {
-            let entry = view.entry(&place.namespace, &version.key)?;
-            Ok(Row {
+            let entry = view.entry(&source.namespace, &version.key)?;
+            Ok(StoredKey {
                 is_final: entry.is_some_and(|entry| entry.meta.is_final),
-                is_visible: place.is_readable || is_shown(view, &views, &version)?,
+                is_visible: source.is_readable || is_effective_in_any(view, &views, &version)?,
                 version,
             })
         });
         let rows = rows.collect::<Result<_, ReadError>>()?;
-        contents.revision = contents.revision.max(revision(view, &place.namespace)?);
-        contents.places.push((place, rows));
+        contents.revision = contents.revision.max(revision(view, &source.namespace)?);
+        contents.sources.push((source, rows));
     }
     Ok(Some(contents))
 }
 
 /// Whether one of the effective `views` shows `version`.
-fn is_shown(view: &SnapshotView<'_>, views: &[Vec<NamespacePath>], version: &Version) -> Result<bool, ReadError> {
+fn is_effective_in_any(
+    view: &SnapshotView<'_>,
+    views: &[Vec<NamespacePath>],
+    version: &Version,
+) -> Result<bool, ReadError> {
     for layers in views {
-        let shown = view.effective_version(layers, &version.key)?;
-        if shown.is_some_and(|shown| shown.namespace == version.namespace) {
+        let effective = view.effective_version(layers, &version.key)?;
+        if effective.is_some_and(|effective| effective.namespace == version.namespace) {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-fn respond(target: SpringTarget, contents: Contents, secrets: &Secrets) -> Result<Response<Body>, Problem> {
+fn respond(target: SpringTarget, contents: SourceContents, secrets: &Secrets) -> Result<Response<Body>, Problem> {
     let (mut layers, mut has_secrets) = (Vec::new(), false);
     for (
-        Place {
+        SourceNamespace {
             namespace,
             profile,
             is_isolated,
             ..
         },
         rows,
-    ) in contents.places
+    ) in contents.sources
     {
         // Creating a namespace needs no review, and must not make an application start without its configuration.
         if profile.is_some() && is_isolated && rows.is_empty() {
@@ -176,7 +187,7 @@ fn respond(target: SpringTarget, contents: Contents, secrets: &Secrets) -> Resul
         let mut keys = Vec::new();
         for row in rows {
             has_secrets |= is_hidden(&row.version);
-            let version = open(secrets, row.version)?;
+            let version = decrypt_version(secrets, row.version)?;
             keys.extend(version.value.map(|value| Key {
                 name: version.key,
                 value,
@@ -198,7 +209,7 @@ fn respond(target: SpringTarget, contents: Contents, secrets: &Secrets) -> Resul
         version: contents.revision.to_string(),
     })?;
     if has_secrets {
-        reply::mark_secret(&mut response);
+        reply::set_no_store(&mut response);
     }
     Ok(response)
 }

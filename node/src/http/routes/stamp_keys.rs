@@ -14,29 +14,29 @@ use http::{Response, StatusCode};
 use super::write;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, storage_problem};
+use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::listing;
 
 /// Every key.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let seen = write::fresh(app, call, (Action::Govern, &NamespacePath::root())).await?;
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let read_point = write::authorize_read(app, ctx, (Action::Govern, &NamespacePath::root())).await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
     let keys = keys.map_err(|error| storage_problem(&error))?;
-    listing::as_of(call.headers(), seen, StampKeysView { items: keys }).await
+    listing::respond(ctx.headers(), read_point, StampKeysView { items: keys }).await
 }
 
 /// 200 if the very key is there already, 202 with the request that another admin decides.
-pub async fn add(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
-    body::expect_json(call.headers())?;
+pub async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
+    body::expect_json(ctx.headers())?;
     let key: StampKey = body::parse_json(&incoming.bytes)?;
     let command = Command::AddStampKey(AddStampKey {
         actor: incoming.actor.clone(),
         key: key.clone(),
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    if let Outcome::StampKeyRegistered { .. } = accepted.outcome {
-        return write::answer(StatusCode::OK, &key, accepted.index);
+    let result = write::propose(app, incoming, command).await?;
+    if let Outcome::StampKeyRegistered { .. } = result.outcome {
+        return write::json_response(StatusCode::OK, &key, result.index);
     }
-    write::pending(accepted)
+    write::pending_response(result)
 }

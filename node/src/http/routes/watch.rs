@@ -15,11 +15,13 @@ use http::{HeaderName, HeaderValue, Response};
 use http_body_util::BodyExt as _;
 
 use self::stream::{EventStream, Viewer};
-use crate::auth::access::may;
+use crate::auth::access::is_allowed;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::negotiate;
-use crate::tasks::watch::{Filter, Interest, Keys, Kinds, Place, Refused, Start, parse_position};
+use crate::tasks::watch::{
+    ChangeKinds, Filter, KeySelector, WatchLimitExceeded, WatchPermit, WatchScope, WatchStart, parse_position,
+};
 
 const PREFIX: &str = "/api/v1/watch";
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -27,57 +29,60 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
 /// Opens a stream, for whoever may read the namespace.
-pub async fn open(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::strip_route_prefix(call.path(), PREFIX))?;
-    negotiate::require_accepted(call.headers(), EVENT_STREAM)?;
-    let interest = Interest {
+pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let namespace = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;
+    let interest = WatchScope {
         namespace,
-        recursive: call.flag("recursive")?,
+        recursive: ctx.flag("recursive")?,
     };
     let filter = Filter {
-        kinds: kinds(call)?,
-        keys: Keys::All,
+        kinds: parse_kinds(ctx)?,
+        keys: KeySelector::All,
     };
-    let values = call.flag("values")?;
-    let asked = asked(call)?;
-    check_readable(app, call, &interest.namespace).await?;
-    let place = take_place(app, &call.actor()?.person.principal)?;
-    let start = begin(app, asked).await?;
-    let watcher = app.feed.watch(place, interest, filter, start.position());
-    Ok(answer(
-        call,
-        EventStream::new(watcher, Viewer::of(app, call)?, values, start),
+    let values = ctx.flag("values")?;
+    let resume_after = resume_position(ctx)?;
+    check_readable(app, ctx, &interest.namespace).await?;
+    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let start = resolve_start(app, resume_after).await?;
+    let watcher = app.feed.watch(permit, interest, filter, start.position());
+    Ok(stream_response(
+        ctx,
+        EventStream::new(watcher, Viewer::for_request(app, ctx)?, values, start),
     ))
 }
 
 /// Opens a stream of everything for the operator: what it mirrors must not wait for it to ask. It sees no value.
-pub async fn follow(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let interest = Interest {
+pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let interest = WatchScope {
         namespace: NamespacePath::root(),
         recursive: true,
     };
     let filter = Filter {
-        kinds: Kinds::ALL,
-        keys: Keys::All,
+        kinds: ChangeKinds::ALL,
+        keys: KeySelector::All,
     };
-    let place = take_place(app, &Principal::operator())?;
-    let start = begin(app, asked(call)?).await?;
-    let watcher = app.feed.watch(place, interest, filter, start.position());
-    Ok(answer(call, EventStream::new(watcher, Viewer::Courier, false, start)))
+    let permit = acquire_permit(app, &Principal::operator())?;
+    let start = resolve_start(app, resume_position(ctx)?).await?;
+    let watcher = app.feed.watch(permit, interest, filter, start.position());
+    Ok(stream_response(
+        ctx,
+        EventStream::new(watcher, Viewer::Operator, false, start),
+    ))
 }
 
-fn answer(call: &Call, stream: EventStream) -> Response<Body> {
+fn stream_response(ctx: &RequestContext, stream: EventStream) -> Response<Body> {
     let mut response = Response::new(stream.into_body());
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(EVENT_STREAM));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(ACCEL_BUFFERING, HeaderValue::from_static("no"));
-    if call.leave_connection_place() {
+    if ctx.release_connection_slot() {
         // It has no place for another request after this one.
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
         return response;
     }
-    let parked = call.park_connection();
+    let parked = ctx.park_connection();
     response.map(|body| {
         Body::new(body.map_frame(move |frame| {
             // Dropped with the body.
@@ -87,18 +92,18 @@ fn answer(call: &Call, stream: EventStream) -> Response<Body> {
     })
 }
 
-fn kinds(call: &Call) -> Result<Kinds, Problem> {
-    let Some(text) = call.parameter("types") else {
-        return Ok(Kinds::VALUES);
+fn parse_kinds(ctx: &RequestContext) -> Result<ChangeKinds, Problem> {
+    let Some(text) = ctx.parameter("types") else {
+        return Ok(ChangeKinds::VALUES);
     };
-    let known = "values, workflow, governance";
-    Kinds::parse(text).ok_or_else(|| bad_parameter("types", "must be a list of known types").limit(known))
+    let allowed = "values, workflow, governance";
+    ChangeKinds::parse(text).ok_or_else(|| bad_parameter("types", "must be a list of known types").limit(allowed))
 }
 
 /// The position that the stream is to go on after.
-fn asked(call: &Call) -> Result<Option<AuditPosition>, Problem> {
+fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Problem> {
     let form = "INDEX or INDEX.SEQ";
-    if let Some(id) = call.headers().get(LAST_EVENT_ID).filter(|id| !id.is_empty()) {
+    if let Some(id) = ctx.headers().get(LAST_EVENT_ID).filter(|id| !id.is_empty()) {
         let position = id.to_str().ok().and_then(parse_position);
         let problem = Problem::new(
             ProblemType::InvalidParameter,
@@ -108,7 +113,7 @@ fn asked(call: &Call) -> Result<Option<AuditPosition>, Problem> {
             .map(Some)
             .ok_or_else(|| problem.field("Last-Event-ID").limit(form));
     }
-    let Some(text) = call.parameter("from") else {
+    let Some(text) = ctx.parameter("from") else {
         return Ok(None);
     };
     let problem = || bad_parameter("from", "must be a log index or the id of an event").limit(form);
@@ -116,16 +121,16 @@ fn asked(call: &Call) -> Result<Option<AuditPosition>, Problem> {
 }
 
 /// What may not be read does not exist. The role may be newer than what this node has applied.
-async fn check_readable(app: &App, call: &Call, namespace: &NamespacePath) -> Result<(), Problem> {
-    let actor = call.actor()?;
+async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<(), Problem> {
+    let actor = ctx.actor()?;
     let readable = || {
         let namespaces = app.reader.state().namespaces();
-        namespaces.contains_key(namespace) && may(&namespaces, actor, Action::ReadPublished, namespace)
+        namespaces.contains_key(namespace) && is_allowed(&namespaces, actor, Action::ReadPublished, namespace)
     };
     if readable() {
         return Ok(());
     }
-    app.caught_up().await?;
+    app.read_barrier().await?;
     if readable() {
         return Ok(());
     }
@@ -134,27 +139,30 @@ async fn check_readable(app: &App, call: &Call, namespace: &NamespacePath) -> Re
 }
 
 /// A place among those who watch.
-pub(super) fn take_place(app: &App, principal: &Principal) -> Result<Place, Problem> {
-    let (taken, limits) = (app.feed.take_place(principal), app.feed.limits());
-    taken.map_err(|refused| match refused {
-        Refused::Node => Problem::new(
+pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPermit, Problem> {
+    let (permit, limits) = (app.feed.try_acquire_permit(principal), app.feed.limits());
+    permit.map_err(|exceeded| match exceeded {
+        WatchLimitExceeded::Node => Problem::new(
             ProblemType::Overloaded,
             "the node is at its watch limit; try another node",
         )
-        .limit(limits.of(refused).text()),
-        Refused::Principal => {
+        .limit(limits.limit_for(exceeded).text()),
+        WatchLimitExceeded::Principal => {
             let detail = "the caller is at the per-principal watch limit of this node";
-            Problem::new(ProblemType::RateLimited, detail).limit(limits.of(refused).text())
+            Problem::new(ProblemType::RateLimited, detail).limit(limits.limit_for(exceeded).text())
         }
     })
 }
 
 /// Where the watch begins. A position ahead of this node may come from one that is less behind; only after this one has
 /// caught up is it known to be of another log.
-pub(super) async fn begin(app: &App, asked: Option<AuditPosition>) -> Result<Start, Problem> {
+pub(super) async fn resolve_start(app: &App, resume_after: Option<AuditPosition>) -> Result<WatchStart, Problem> {
     let applied = app.reader.state().applied().map_or(0, |position| position.index);
-    if asked.is_some_and(|asked| asked.index > applied) {
-        app.caught_up().await?;
+    if resume_after.is_some_and(|resume_after| resume_after.index > applied) {
+        app.read_barrier().await?;
     }
-    app.feed.start(asked).await.map_err(|error| storage_problem(&error))
+    app.feed
+        .start(resume_after)
+        .await
+        .map_err(|error| storage_problem(&error))
 }

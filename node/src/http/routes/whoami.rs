@@ -11,37 +11,37 @@ use crate::auth::access::strongest_role;
 use crate::auth::credential::Credential;
 use crate::auth::jws::Token;
 use crate::http::App;
-use crate::http::extract::call::{Call, Caller};
+use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::response::reply;
 
 /// The person, how they logged in, until when, and their strongest role in each namespace.
-pub fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let known = call.actor()?;
+pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let caller = ctx.actor()?;
     let namespaces = app.reader.state().namespaces();
     let roles = namespaces.keys().filter_map(|path| {
         Some(RoleView {
             namespace: path.clone(),
-            role: strongest_role(&namespaces, known, path)?,
+            role: strongest_role(&namespaces, caller, path)?,
         })
     });
-    let login = &known.login.principal;
-    let realm = match login.kind {
-        PrincipalKind::User | PrincipalKind::Group => Some(login.realm.clone()),
+    let session = &caller.login.principal;
+    let realm = match session.kind {
+        PrincipalKind::User | PrincipalKind::Group => Some(session.realm.clone()),
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => None,
     };
     let cluster = app.reader.state().cluster();
-    let verdict = cluster.map(|cluster| cluster.identity.check_person(login, &known.login.groups));
+    let person_check = cluster.map(|cluster| cluster.identity.check_person(session, &caller.login.groups));
     reply::json(&WhoamiView {
-        principal: known.person.principal.clone(),
-        login: login.clone(),
+        principal: caller.person.principal.clone(),
+        login: session.clone(),
         realm,
-        credential: credential(&call.caller),
-        expires_at: known.expires_at,
-        scope: (!known.scope.is_unlimited()).then(|| known.scope.clone()),
-        groups: known.login.groups.iter().cloned().collect(),
-        groups_overage: has_groups_overage(&call.caller),
-        person: verdict.as_ref().map(Result::is_ok),
-        not_a_person_because: verdict.and_then(Result::err).map(|reason| reason.to_string()),
+        credential: credential_kind(&ctx.caller),
+        expires_at: caller.expires_at,
+        scope: (!caller.scope.is_unlimited()).then(|| caller.scope.clone()),
+        groups: caller.login.groups.iter().cloned().collect(),
+        groups_overage: has_groups_overage(&ctx.caller),
+        person: person_check.as_ref().map(Result::is_ok),
+        not_a_person_because: person_check.and_then(Result::err).map(|reason| reason.to_string()),
         roles: roles.take(limits::PAGE.value).collect(),
     })
 }
@@ -59,7 +59,7 @@ fn has_groups_overage(caller: &Caller) -> bool {
     })
 }
 
-fn credential(caller: &Caller) -> CredentialKind {
+fn credential_kind(caller: &Caller) -> CredentialKind {
     match caller {
         Caller::Known(_, credential) if credential.login_token().is_some() => CredentialKind::KubernetesLogin,
         Caller::Known(_, Credential::ApiKey(_)) => CredentialKind::ApiKey,

@@ -21,40 +21,41 @@ use http::header::{CONTENT_TYPE, IF_MATCH};
 use http::{HeaderName, HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
-use crate::auth::access::{Namespaces, may};
-use crate::auth::known::Known;
+use crate::auth::access::{Namespaces, is_allowed};
+use crate::auth::caller::AuthenticatedCaller;
+pub use crate::compat::http_routes_write::*;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, not_found, storage_problem};
+use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 use crate::raft::bootstrap::propose_problem;
-use crate::raft::propose::Origin;
-use crate::raft::read::Seen;
+use crate::raft::propose::WriteOrigin;
+use crate::raft::read::ReadPoint;
 use crate::time::now;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// A write whose caller may try it.
 #[derive(Clone)]
-pub struct Incoming {
+pub struct IncomingWrite {
     /// Who, with the address of the connection.
     pub actor: Actor,
     /// The body, bounded.
     pub bytes: Bytes,
-    origin: Origin,
+    origin: WriteOrigin,
 }
 
-impl Incoming {
+impl IncomingWrite {
     /// Forgets the idempotency key: what the first call was answered is not kept, so a repeat is another call.
     #[must_use]
-    pub fn only_once(mut self) -> Self {
+    pub fn without_idempotency(mut self) -> Self {
         self.origin.idempotency = None;
         self
     }
 }
 
 /// An accepted command.
-pub struct Accepted {
+pub struct AcceptedWrite {
     /// What came of it.
     pub outcome: Outcome,
     /// Log index of its entry.
@@ -65,70 +66,81 @@ pub struct Accepted {
 /// read does not exist. The rules decide again in the log.
 pub async fn begin(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     body: Body,
     action: Action,
     namespace: &NamespacePath,
-) -> Result<Incoming, Problem> {
-    let (caller, actor) = (call.actor()?, call.actor_with_address()?);
-    let check = || check(&app.reader.state().namespaces(), caller, (action, namespace));
+) -> Result<IncomingWrite, Problem> {
+    let (caller, actor) = (ctx.actor()?, ctx.actor_with_address()?);
+    let check = || authorize(&app.reader.state().namespaces(), caller, (action, namespace));
     if check().is_err() {
         // The role may be newer than what this node has applied.
-        app.caught_up().await?;
-        if let Err(refusal) = check() {
-            return retry(app, call, body, actor).await?.ok_or(refusal);
+        app.read_barrier().await?;
+        if let Err(rejection) = check() {
+            return begin_replay(app, ctx, body, actor).await?.ok_or(rejection);
         }
     }
-    if call.headers().contains_key(IF_MATCH) && !call.route.is_conditional() {
+    if ctx.headers().contains_key(IF_MATCH) && !ctx.route.is_conditional() {
         let detail = "this route has nothing that If-Match could be compared with; nothing was done";
         return Err(Problem::new(ProblemType::InvalidParameter, detail).field("If-Match"));
     }
-    let bytes = body::read(call, body).await?;
-    let mut origin = call.origin()?;
-    origin.idempotency = idempotency(call, &actor, &bytes)?;
-    let bytes = body::to_utf8(call.headers(), bytes)?;
-    Ok(Incoming { actor, bytes, origin })
+    let bytes = body::read(ctx, body).await?;
+    let mut origin = ctx.origin()?;
+    origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;
+    let bytes = body::to_utf8(ctx.headers(), bytes)?;
+    Ok(IncomingWrite { actor, bytes, origin })
 }
 
 /// The write, if it repeats an accepted one: that may have removed the caller's role. The log only replays its answer.
-async fn retry(app: &App, call: &Call, body: Body, actor: Actor) -> Result<Option<Incoming>, Problem> {
-    let Ok(Some(named)) = idempotency(call, &actor, &[]) else {
+async fn begin_replay(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+    actor: Actor,
+) -> Result<Option<IncomingWrite>, Problem> {
+    let Ok(Some(provisional)) = parse_idempotency(ctx, &actor, &[]) else {
         return Ok(None);
     };
-    let record = app.reader.state().read(|view| view.idempotency(named.key));
+    let record = app.reader.state().read(|view| view.idempotency(provisional.key));
     let Some(record) = record.map_err(|error| storage_problem(&error))? else {
         return Ok(None);
     };
-    let bytes = body::read(call, body).await?;
-    let mut origin = call.origin()?;
-    origin.idempotency = idempotency(call, &actor, &bytes)?;
+    let bytes = body::read(ctx, body).await?;
+    let mut origin = ctx.origin()?;
+    origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;
     let is_same = origin
         .idempotency
-        .is_some_and(|asked| asked.fingerprint == record.fingerprint);
-    let bytes = body::to_utf8(call.headers(), bytes)?;
-    Ok((is_same && now() <= record.ends_at).then_some(Incoming { actor, bytes, origin }))
+        .is_some_and(|current| current.fingerprint == record.fingerprint);
+    let bytes = body::to_utf8(ctx.headers(), bytes)?;
+    Ok((is_same && now() <= record.ends_at).then_some(IncomingWrite { actor, bytes, origin }))
 }
 
 /// As fresh as a read wants it, once the caller may do `action` in `namespace` there.
-pub async fn fresh(app: &App, call: &Call, may: (Action, &NamespacePath)) -> Result<Seen, Problem> {
-    let caller = call.actor()?;
-    let check = |namespaces: &Namespaces| check(namespaces, caller, may);
-    let seen = app.fresh_for(call, |namespaces| check(namespaces).is_ok()).await?;
+pub async fn authorize_read(
+    app: &App,
+    ctx: &RequestContext,
+    permission: (Action, &NamespacePath),
+) -> Result<ReadPoint, Problem> {
+    let caller = ctx.actor()?;
+    let check = |namespaces: &Namespaces| authorize(namespaces, caller, permission);
+    let read_point = app
+        .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
+        .await?;
     check(&app.reader.state().namespaces())?;
-    Ok(seen)
+    Ok(read_point)
 }
 
 /// That the caller may do `action` in `namespace`, by their roles and by what their credential is for; what they may not
 /// even read is not there.
-pub fn check(
+pub fn authorize(
     namespaces: &Namespaces,
-    caller: &Known,
+    caller: &AuthenticatedCaller,
     (action, namespace): (Action, &NamespacePath),
 ) -> Result<(), Problem> {
-    if !may(namespaces, caller, Action::ReadPublished, namespace) {
+    if !is_allowed(namespaces, caller, Action::ReadPublished, namespace) {
         return Err(not_found());
     }
-    if may(namespaces, caller, action, namespace) {
+    if is_allowed(namespaces, caller, action, namespace) {
         return Ok(());
     }
     Err(Problem::from_rejection(Rejection::Forbidden {
@@ -138,8 +150,8 @@ pub fn check(
     }))
 }
 
-fn idempotency(call: &Call, actor: &Actor, bytes: &[u8]) -> Result<Option<Idempotency>, Problem> {
-    let mut values = call.headers().get_all(IDEMPOTENCY_KEY).iter();
+fn parse_idempotency(ctx: &RequestContext, actor: &Actor, bytes: &[u8]) -> Result<Option<Idempotency>, Problem> {
+    let mut values = ctx.headers().get_all(IDEMPOTENCY_KEY).iter();
     let Some(value) = values.next() else {
         return Ok(None);
     };
@@ -152,9 +164,9 @@ fn idempotency(call: &Call, actor: &Actor, bytes: &[u8]) -> Result<Option<Idempo
             .field("Idempotency-Key")
             .limit(format!("1 to {} visible ASCII characters", IdempotencyKey::MAX_BYTES))
     })?;
-    let media_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let media_type = ctx.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let body = body_digest(media_type.unwrap_or(""), bytes);
-    let (method, path) = (call.route.method.name(), call.path_and_query());
+    let (method, path) = (ctx.route.method.name(), ctx.path_and_query());
     Ok(Some(Idempotency {
         key: key_digest(&actor.principal, &key),
         fingerprint: fingerprint(&key, (method, &path), body, &actor.principal),
@@ -162,34 +174,34 @@ fn idempotency(call: &Call, actor: &Actor, bytes: &[u8]) -> Result<Option<Idempo
 }
 
 /// Proposes `command` and waits for the verdict.
-pub async fn propose(app: &App, incoming: Incoming, command: Command) -> Result<Accepted, Problem> {
+pub async fn propose(app: &App, incoming: IncomingWrite, command: Command) -> Result<AcceptedWrite, Problem> {
     let permitted = incoming.origin.credential.check_permits(&command);
     permitted.map_err(|error| Problem::new(ProblemType::Forbidden, error.to_string()))?;
-    let answered = app.proposer.propose(command, incoming.origin).await;
-    let answered = answered.map_err(|error| propose_problem(&error))?;
-    Ok(Accepted {
-        outcome: answered.verdict.map_err(Problem::from_rejection)?,
-        index: answered.position.index,
+    let result = app.proposer.propose(command, incoming.origin).await;
+    let result = result.map_err(|error| propose_problem(&error))?;
+    Ok(AcceptedWrite {
+        outcome: result.verdict.map_err(Problem::from_rejection)?,
+        index: result.position.index,
     })
 }
 
 /// The answer where the change waits for other people.
-pub fn pending(accepted: Accepted) -> Result<Response<Body>, Problem> {
-    let Outcome::GovernancePending { path, request_id } = accepted.outcome else {
-        return Err(reply::unexpected(&accepted.outcome));
+pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem> {
+    let Outcome::GovernancePending { path, request_id } = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
     };
     let view = PendingView {
         namespace: path,
         request_id,
     };
-    answer(StatusCode::ACCEPTED, &view, accepted.index)
+    json_response(StatusCode::ACCEPTED, &view, result.index)
 }
 
 /// The warnings about what a direct write of `target` means for descendants. Call it before the write, whose `value` is loaded only
 /// if there can be any.
 pub(super) async fn warnings(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     target: &KeyTarget,
     value: impl FnOnce() -> Result<Option<ConfigValue>, ReadError>,
 ) -> Result<Vec<Warning>, Problem> {
@@ -198,12 +210,12 @@ pub(super) async fn warnings(
         return Ok(Vec::new());
     }
     let value = value().map_err(|error| storage_problem(&error))?;
-    let (judge, target, caller) = (app.judge.clone(), target.clone(), call.actor()?.clone());
-    app.list(move |view| {
-        let may_read = |path: &NamespacePath| may(view.namespaces(), &caller, Action::ReadPublished, path);
+    let (validator, target, caller) = (app.judge.clone(), target.clone(), ctx.actor()?.clone());
+    app.read_blocking(move |view| {
+        let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
         let edit = Edit::value(&target.key, value.as_ref());
         // The write itself reports whatever keeps this from being validated.
-        Ok(judge
+        Ok(validator
             .write_warnings(view, &target.namespace, &edit, &may_read)
             .unwrap_or_default())
     })
@@ -211,7 +223,7 @@ pub(super) async fn warnings(
 }
 
 /// What a command made of the key in `target`.
-pub fn written(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
+pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
     let KeyTarget { namespace, key } = target;
     let Outcome::EntryWritten {
         version,
@@ -219,7 +231,7 @@ pub fn written(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Prob
         position,
     } = outcome
     else {
-        return Err(reply::unexpected(outcome));
+        return Err(reply::unexpected_outcome(outcome));
     };
     Ok(WrittenView {
         namespace,
@@ -232,7 +244,7 @@ pub fn written(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Prob
 }
 
 /// An answer with the log index of the write.
-pub fn answer(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
+pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(body)?;
     *response.status_mut() = status;
     response.headers_mut().insert(reply::INDEX, HeaderValue::from(index));
@@ -240,7 +252,7 @@ pub fn answer(status: StatusCode, body: &impl Serialize, index: u64) -> Result<R
 }
 
 /// An answer without a body, with the log index of the write.
-pub fn empty(index: u64) -> Response<Body> {
+pub fn empty_response(index: u64) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
     response.headers_mut().insert(reply::INDEX, HeaderValue::from(index));

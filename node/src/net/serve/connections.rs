@@ -12,6 +12,7 @@ use tokio::task::AbortHandle;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+pub use crate::compat::net_serve_connections::*;
 use crate::shares::{Quota, Share, Shares};
 
 /// How many connections a port keeps open, besides those that carry watches.
@@ -34,8 +35,8 @@ impl Default for ConnectionLimits {
 
 /// The places of a port. Cheap to clone.
 #[derive(Clone, Debug)]
-pub(super) struct Pool {
-    places: Shares<IpAddr>,
+pub(super) struct ConnectionPool {
+    slots: Shares<IpAddr>,
     limits: ConnectionLimits,
 }
 
@@ -47,10 +48,10 @@ pub(super) struct Peer {
     pub(super) is_proxy: bool,
 }
 
-impl Pool {
+impl ConnectionPool {
     pub(super) fn new(limits: ConnectionLimits) -> Self {
         Self {
-            places: Shares::new(limits.total),
+            slots: Shares::new(limits.total),
             limits,
         }
     }
@@ -61,32 +62,32 @@ impl Pool {
         } else {
             self.limits.per_address.map_or(Quota::Fair, Quota::AtMost)
         };
-        self.places.take_within(quota, peer.address, 1)
+        self.slots.take_within(quota, peer.address, 1)
     }
 
     /// True once three quarters of the places are taken.
     fn is_crowded(&self) -> bool {
-        self.places.taken() > self.limits.total - self.limits.total / 4
+        self.slots.taken() > self.limits.total - self.limits.total / 4
     }
 
     /// One change wakes all long polls at once. They get back half of the places at most, so that the rest can reconnect.
-    fn take_again(&self, peer: Peer) -> Option<Share<IpAddr>> {
-        let has_room = self.places.taken() < self.limits.total.div_ceil(2);
-        has_room.then(|| self.take(peer)).flatten()
+    fn reacquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
+        let has_capacity = self.slots.taken() < self.limits.total.div_ceil(2);
+        has_capacity.then(|| self.take(peer)).flatten()
     }
 }
 
 /// Connections without a place: the latest few are served all the same, so that a probe gets through to a full port.
 #[derive(Debug, Default)]
-pub(super) struct Latecomers(VecDeque<AbortHandle>);
+pub(super) struct OverflowConnections(VecDeque<AbortHandle>);
 
-impl Latecomers {
-    const MOST: usize = 64;
+impl OverflowConnections {
+    const CAPACITY: usize = 64;
 
     /// Lets one more in, in place of the oldest if there are too many. True if it is the only one.
     pub(super) fn push(&mut self, newest: AbortHandle) -> bool {
         self.0.retain(|task| !task.is_finished());
-        if self.0.len() >= Self::MOST
+        if self.0.len() >= Self::CAPACITY
             && let Some(oldest) = self.0.pop_front()
         {
             oldest.abort();
@@ -98,24 +99,24 @@ impl Latecomers {
 
 /// A connection, as its port and each of its requests know it. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Connection(Arc<Shared>);
+pub struct Connection(Arc<Inner>);
 
 #[derive(Debug)]
-struct Shared {
-    pool: Pool,
+struct Inner {
+    pool: ConnectionPool,
     peer: Peer,
-    place: Mutex<Place>,
-    is_late: bool,
+    slot: Mutex<ConnectionSlot>,
+    is_over_limit: bool,
     /// Cancelled when its last watch has ended and no place was free.
     evicted: CancellationToken,
     /// Requests so far.
-    begun: AtomicUsize,
+    started: AtomicUsize,
     /// Requests whose answers have gone out.
-    ended: AtomicUsize,
+    finished: AtomicUsize,
 }
 
 #[derive(Debug)]
-struct Place {
+struct ConnectionSlot {
     share: Option<Share<IpAddr>>,
     /// Watches under way.
     watches: usize,
@@ -123,35 +124,35 @@ struct Place {
 
 impl Connection {
     /// With a place of `pool`; if none is free it is a latecomer.
-    pub(super) fn new(pool: &Pool, peer: Peer) -> Self {
+    pub(super) fn new(pool: &ConnectionPool, peer: Peer) -> Self {
         let share = pool.take(peer);
-        Self(Arc::new(Shared {
+        Self(Arc::new(Inner {
             pool: pool.clone(),
             peer,
-            is_late: share.is_none(),
-            place: Mutex::new(Place { share, watches: 0 }),
+            is_over_limit: share.is_none(),
+            slot: Mutex::new(ConnectionSlot { share, watches: 0 }),
             evicted: CancellationToken::new(),
-            begun: AtomicUsize::new(0),
-            ended: AtomicUsize::new(0),
+            started: AtomicUsize::new(0),
+            finished: AtomicUsize::new(0),
         }))
     }
 
     /// True if the port was full when it came: it is there for probes only.
-    pub fn is_late(&self) -> bool {
-        self.0.is_late
+    pub fn is_over_limit(&self) -> bool {
+        self.0.is_over_limit
     }
 
     /// Counts among the connections of its port no more.
-    pub fn leave_place(&self) {
-        self.0.place.lock().share = None;
+    pub fn release_slot(&self) {
+        self.0.slot.lock().share = None;
     }
 
     /// Gives up its place while it carries a watch, since the watch limit bounds it meanwhile.
-    pub fn park(&self) -> Parked {
-        let mut place = self.0.place.lock();
-        place.share = None;
-        place.watches += 1;
-        Parked(self.clone())
+    pub fn park(&self) -> ParkGuard {
+        let mut slot = self.0.slot.lock();
+        slot.share = None;
+        slot.watches += 1;
+        ParkGuard(self.clone())
     }
 
     /// Cancelled when the connection has to close after the requests under way.
@@ -173,24 +174,24 @@ impl Connection {
     }
 
     /// One more request is under way, until the answer is dropped.
-    pub(super) fn begin(&self) -> UnderWay {
-        self.0.begun.fetch_add(1, Ordering::Relaxed);
-        UnderWay(self.clone())
+    pub(super) fn begin_request(&self) -> InFlightRequest {
+        self.0.started.fetch_add(1, Ordering::Relaxed);
+        InFlightRequest(self.clone())
     }
 
     /// Returns when nothing was under way for at least `limit`, and at most twice that; for a latecomer, after `limit`.
-    pub(super) async fn outstays(&self, limit: Duration) {
-        if self.is_late() {
+    pub(super) async fn wait_until_idle(&self, limit: Duration) {
+        if self.is_over_limit() {
             return sleep(limit).await;
         }
         let mut before = None;
         loop {
-            let begun = self.0.begun.load(Ordering::Relaxed);
-            let is_quiet = self.0.ended.load(Ordering::Relaxed) == begun;
-            if is_quiet && before == Some(begun) {
+            let started = self.0.started.load(Ordering::Relaxed);
+            let is_idle = self.0.finished.load(Ordering::Relaxed) == started;
+            if is_idle && before == Some(started) {
                 return;
             }
-            before = is_quiet.then_some(begun);
+            before = is_idle.then_some(started);
             sleep(limit).await;
         }
     }
@@ -198,16 +199,16 @@ impl Connection {
 
 /// A watch on a connection. After the last one, the connection takes a place again or is closed.
 #[derive(Debug)]
-pub struct Parked(Connection);
+pub struct ParkGuard(Connection);
 
-impl Drop for Parked {
+impl Drop for ParkGuard {
     fn drop(&mut self) {
         let connection = &self.0.0;
-        let mut place = connection.place.lock();
-        place.watches -= 1;
-        if place.watches == 0 {
-            place.share = connection.pool.take_again(connection.peer);
-            if place.share.is_none() {
+        let mut slot = connection.slot.lock();
+        slot.watches -= 1;
+        if slot.watches == 0 {
+            slot.share = connection.pool.reacquire(connection.peer);
+            if slot.share.is_none() {
                 connection.evicted.cancel();
             }
         }
@@ -216,21 +217,21 @@ impl Drop for Parked {
 
 /// A request that is under way.
 #[derive(Debug)]
-pub(super) struct UnderWay(Connection);
+pub(super) struct InFlightRequest(Connection);
 
-impl UnderWay {
+impl InFlightRequest {
     /// Whether its connection closes after it.
     pub(super) fn is_last(&self) -> bool {
         // Pods that read once and keep their connection must not lock out those that start after them.
         let connection = &self.0.0;
-        let is_first = || connection.begun.load(Ordering::Relaxed) == 1 && connection.place.lock().share.is_some();
+        let is_first = || connection.started.load(Ordering::Relaxed) == 1 && connection.slot.lock().share.is_some();
         self.0.evicted().is_cancelled() || (is_first() && connection.pool.is_crowded())
     }
 }
 
-impl Drop for UnderWay {
+impl Drop for InFlightRequest {
     fn drop(&mut self) {
-        self.0.0.ended.fetch_add(1, Ordering::Relaxed);
+        self.0.0.finished.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -243,37 +244,43 @@ mod tests {
         Peer { address, is_proxy }
     }
 
-    fn fill(pool: &Pool, peer: Peer) -> Vec<Connection> {
+    fn fill(pool: &ConnectionPool, peer: Peer) -> Vec<Connection> {
         let connections = std::iter::repeat_with(|| Connection::new(pool, peer));
-        connections.take_while(|connection| !connection.is_late()).collect()
+        connections
+            .take_while(|connection| !connection.is_over_limit())
+            .collect()
     }
 
     #[test]
-    fn a_proxy_may_use_every_place_and_another_address_its_quota() {
-        for (per_address, is_proxy, wanted) in [
+    fn per_address_quota_exempts_proxies() {
+        for (per_address, is_proxy, expected) in [
             (None, false, 4),
             (Some(6), false, 6),
             (Some(9), false, 8),
             (None, true, 8),
             (Some(2), true, 8),
         ] {
-            let pool = Pool::new(ConnectionLimits { total: 8, per_address });
-            assert_eq!(fill(&pool, peer(is_proxy)).len(), wanted, "{per_address:?} {is_proxy}");
+            let pool = ConnectionPool::new(ConnectionLimits { total: 8, per_address });
+            assert_eq!(
+                fill(&pool, peer(is_proxy)).len(),
+                expected,
+                "{per_address:?} {is_proxy}"
+            );
         }
     }
 
     #[test]
-    fn after_its_last_watch_a_connection_takes_a_place_again_or_is_evicted() {
-        let pool = Pool::new(ConnectionLimits {
+    fn connection_reacquires_slot_after_watch_or_is_evicted() {
+        let pool = ConnectionPool::new(ConnectionLimits {
             total: 4,
             per_address: None,
         });
         let connection = Connection::new(&pool, peer(true));
         let (first, second) = (connection.park(), connection.park());
         drop(first);
-        assert_eq!(pool.places.taken(), 0);
+        assert_eq!(pool.slots.taken(), 0);
         drop(second);
-        assert_eq!((pool.places.taken(), connection.evicted().is_cancelled()), (1, false));
+        assert_eq!((pool.slots.taken(), connection.evicted().is_cancelled()), (1, false));
         let parked = connection.park();
         let others = fill(&pool, peer(true));
         assert_eq!(others.len(), 4);
@@ -282,12 +289,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_latest_of_those_without_a_place_are_served() {
-        let mut late = Latecomers::default();
-        let tasks: Vec<_> = (0..=Latecomers::MOST)
+    async fn oldest_overflow_connection_is_aborted_at_capacity() {
+        let mut overflow = OverflowConnections::default();
+        let tasks: Vec<_> = (0..=OverflowConnections::CAPACITY)
             .map(|_| tokio::spawn(std::future::pending::<()>()))
             .collect();
-        let alone: Vec<_> = tasks.iter().map(|task| late.push(task.abort_handle())).collect();
+        let alone: Vec<_> = tasks.iter().map(|task| overflow.push(task.abort_handle())).collect();
         assert!(alone[0] && !alone[1..].contains(&true), "{alone:?}");
         let mut tasks = tasks.into_iter();
         let oldest = tasks.next().expect("there is one").await;

@@ -7,23 +7,23 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::TlsConnector;
 
 use super::*;
-use crate::auth::certificates::PeopleCa;
+use crate::auth::certificates::ClientCa;
 use crate::auth::certificates::tests::{Authority, authority};
 use crate::net::tls::PublicCertificate;
 
 /// A certificate with its key.
-struct Shown {
+struct ClientIdentity {
     certificate: CertificateDer<'static>,
     key: PrivateKeyDer<'static>,
 }
 
-fn person(authority: &Authority, change: impl FnOnce(&mut CertificateParams)) -> Shown {
+fn user_identity(authority: &Authority, change: impl FnOnce(&mut CertificateParams)) -> ClientIdentity {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, "ada");
     change(&mut params);
     let key = KeyPair::generate().expect("a key can be made");
     let certificate = params.signed_by(&key, authority).expect("the CA can sign");
-    Shown {
+    ClientIdentity {
         certificate: certificate.der().clone(),
         key: PrivateKeyDer::try_from(key.serialize_der()).expect("a key"),
     }
@@ -33,30 +33,30 @@ fn person(authority: &Authority, change: impl FnOnce(&mut CertificateParams)) ->
 struct PublicPort {
     address: SocketAddr,
     server: CertificateDer<'static>,
-    people: Arc<PeopleCa>,
+    client_ca: Arc<ClientCa>,
     stop: CancellationToken,
 }
 
 impl PublicPort {
     async fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let (socket, address) = bind(([127, 0, 0, 1], 0).into()).await.expect("a free port");
         let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
         params.subject_alt_names = vec![SanType::IpAddress(address.ip())];
         let key = KeyPair::generate().expect("a key can be made");
         let certificate = params.self_signed(&key).expect("it can sign itself");
-        std::fs::write(folder.path().join("tls.crt"), certificate.pem()).expect("the file can be written");
-        std::fs::write(folder.path().join("tls.key"), key.serialize_pem()).expect("the file can be written");
-        let people = Arc::new(PeopleCa::default());
+        std::fs::write(dir.path().join("tls.crt"), certificate.pem()).expect("the file can be written");
+        std::fs::write(dir.path().join("tls.key"), key.serialize_pem()).expect("the file can be written");
+        let client_ca = Arc::new(ClientCa::default());
         let tls =
-            PublicCertificate::load(folder.path().to_owned(), Arc::clone(&people)).expect("the certificate is good");
-        let known = Arc::clone(&people);
+            PublicCertificate::load(dir.path().to_owned(), Arc::clone(&client_ca)).expect("the certificate is good");
+        let ca = Arc::clone(&client_ca);
         let who = move |request: Request<Body>| {
-            let known = Arc::clone(&known);
+            let ca = Arc::clone(&ca);
             async move {
                 match request.extensions().get::<PeerCertificates>() {
-                    Some(PeerCertificates(chain)) => match known.authenticate(chain, crate::time::now()) {
-                        Ok(holder) => holder.login.principal.to_string(),
+                    Some(PeerCertificates(chain)) => match ca.authenticate(chain, crate::time::now()) {
+                        Ok(verified) => verified.login.principal.to_string(),
                         Err(error) => error.to_string(),
                     },
                     None => "nobody".to_owned(),
@@ -71,20 +71,20 @@ impl PublicPort {
             metrics: Metrics::default(),
             limits: ConnectionLimits::default(),
             proxies: TrustedProxies::default(),
-            windows: Windows::WIDE,
+            windows: FlowControlWindows::WIDE,
         };
         let stop = CancellationToken::new();
         tokio::spawn(serve(listener, TaskTracker::new(), stop.clone()));
         Self {
             address,
             server: certificate.der().clone(),
-            people,
+            client_ca,
             stop,
         }
     }
 
     /// Who a client is by its certificate; an error if it is not let in.
-    async fn who(&self, shown: Option<&Shown>) -> io::Result<String> {
+    async fn whoami(&self, identity: Option<&ClientIdentity>) -> io::Result<String> {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(self.server.clone()).expect("a certificate");
         let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -92,9 +92,9 @@ impl PublicPort {
             .with_safe_default_protocol_versions()
             .expect("ring speaks TLS")
             .with_root_certificates(roots);
-        let config = match shown {
-            Some(shown) => builder
-                .with_client_auth_cert(vec![shown.certificate.clone()], shown.key.clone_key())
+        let config = match identity {
+            Some(identity) => builder
+                .with_client_auth_cert(vec![identity.certificate.clone()], identity.key.clone_key())
                 .expect("they belong together"),
             None => builder.with_no_client_auth(),
         };
@@ -103,9 +103,9 @@ impl PublicPort {
         let mut stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
         let request = b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
         stream.write_all(request).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        let (_, body) = answer.rsplit_once("\r\n").ok_or(io::ErrorKind::InvalidData)?;
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+        let (_, body) = response.rsplit_once("\r\n").ok_or(io::ErrorKind::InvalidData)?;
         Ok(body.to_owned())
     }
 }
@@ -117,36 +117,42 @@ impl Drop for PublicPort {
 }
 
 #[tokio::test]
-async fn the_clients_port_knows_people_by_their_certificate_and_lets_others_in_without() {
+async fn public_port_verifies_optional_client_certificates() {
     let (trusted, foreign) = (authority(), authority());
     let port = PublicPort::start().await;
-    let ada = person(&trusted, |_| {});
+    let ada = user_identity(&trusted, |_| {});
     assert_eq!(
-        port.who(Some(&ada)).await.ok().as_deref(),
+        port.whoami(Some(&ada)).await.ok().as_deref(),
         Some("nobody"),
         "nobody is asked before a CA is trusted"
     );
 
-    port.people.set(Some(&trusted.pem()));
-    assert_eq!(port.who(Some(&ada)).await.ok().as_deref(), Some("user:mtls/ada"));
+    port.client_ca.set(Some(&trusted.pem()));
+    assert_eq!(port.whoami(Some(&ada)).await.ok().as_deref(), Some("user:mtls/ada"));
     assert_eq!(
-        port.who(None).await.ok().as_deref(),
+        port.whoami(None).await.ok().as_deref(),
         Some("nobody"),
         "who has none shows something else"
     );
 
-    let stranger = person(&foreign, |_| {});
-    assert!(port.who(Some(&stranger)).await.is_err(), "a certificate of another CA");
-    let expired = person(&trusted, |params| params.not_after = rcgen::date_time_ymd(2002, 1, 1));
-    assert!(port.who(Some(&expired)).await.is_err(), "an expired certificate");
+    let stranger = user_identity(&foreign, |_| {});
+    assert!(
+        port.whoami(Some(&stranger)).await.is_err(),
+        "a certificate of another CA"
+    );
+    let expired = user_identity(&trusted, |params| params.not_after = rcgen::date_time_ymd(2002, 1, 1));
+    assert!(port.whoami(Some(&expired)).await.is_err(), "an expired certificate");
 
-    port.people.set(Some(&foreign.pem()));
-    assert!(port.who(Some(&ada)).await.is_err(), "the CA has changed");
-    assert_eq!(port.who(Some(&stranger)).await.ok().as_deref(), Some("user:mtls/ada"));
+    port.client_ca.set(Some(&foreign.pem()));
+    assert!(port.whoami(Some(&ada)).await.is_err(), "the CA has changed");
+    assert_eq!(
+        port.whoami(Some(&stranger)).await.ok().as_deref(),
+        Some("user:mtls/ada")
+    );
 }
 
 #[tokio::test]
-async fn an_ipv4_client_of_a_dual_stack_port_has_its_plain_address_and_cannot_forge_another() {
+async fn ipv4_client_address_is_canonical_and_unforgeable() {
     let (socket, address) = bind(([0, 0, 0, 0], 0).into()).await.expect("a free port");
     let client = async |head: http::request::Parts| RemoteAddress::of(&head).to_string();
     let listener = Listener {
@@ -157,7 +163,7 @@ async fn an_ipv4_client_of_a_dual_stack_port_has_its_plain_address_and_cannot_fo
         metrics: Metrics::default(),
         limits: ConnectionLimits::default(),
         proxies: TrustedProxies::default(),
-        windows: Windows::WIDE,
+        windows: FlowControlWindows::WIDE,
     };
     tokio::spawn(serve(listener, TaskTracker::new(), CancellationToken::new()));
     let mut stream = TcpStream::connect(("127.0.0.1", address.port()))
@@ -165,7 +171,7 @@ async fn an_ipv4_client_of_a_dual_stack_port_has_its_plain_address_and_cannot_fo
         .expect("it listens");
     let request = b"GET / HTTP/1.1\r\nhost: x\r\nx-forwarded-for: 192.0.2.1\r\nconnection: close\r\n\r\n";
     stream.write_all(request).await.expect("it reads");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.expect("it answers");
-    assert!(answer.ends_with("\r\n127.0.0.1"), "{answer}");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.expect("it answers");
+    assert!(response.ends_with("\r\n127.0.0.1"), "{response}");
 }

@@ -12,7 +12,7 @@ use super::TlsError;
 
 /// Where the certificate of a node is.
 #[derive(Clone, Debug)]
-pub struct TlsFolder {
+pub struct TlsDirectory {
     /// Has `ca.crt`, `NAME.crt` and `NAME.key`.
     pub path: PathBuf,
     /// The `NAME`: one folder may serve several nodes.
@@ -21,7 +21,7 @@ pub struct TlsFolder {
 
 /// A certificate, its key, and the CAs that vouch for the other side.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Material {
+pub(super) struct TlsMaterial {
     /// Empty where the other side shows no certificate of ours.
     pub(super) authorities: Vec<CertificateDer<'static>>,
     /// Leaf first.
@@ -29,10 +29,10 @@ pub(super) struct Material {
     pub(super) key: PrivateKeyDer<'static>,
 }
 
-impl Material {
+impl TlsMaterial {
     /// The CAs, and the certificate of this node.
-    pub(super) fn read(folder: &TlsFolder) -> Result<Self, TlsError> {
-        let TlsFolder { path, name } = folder;
+    pub(super) fn read(dir: &TlsDirectory) -> Result<Self, TlsError> {
+        let TlsDirectory { path, name } = dir;
         Ok(Self {
             authorities: read_certificates(&path.join("ca.crt"))?,
             ..Self::read_pair(path, name)?
@@ -40,11 +40,11 @@ impl Material {
     }
 
     /// `NAME.crt` and `NAME.key` in `folder`, no CA.
-    pub(super) fn read_pair(folder: &Path, name: &str) -> Result<Self, TlsError> {
+    pub(super) fn read_pair(dir: &Path, name: &str) -> Result<Self, TlsError> {
         Ok(Self {
             authorities: Vec::new(),
-            chain: read_certificates(&folder.join(format!("{name}.crt")))?,
-            key: read_key(&folder.join(format!("{name}.key")))?,
+            chain: read_certificates(&dir.join(format!("{name}.crt")))?,
+            key: read_key(&dir.join(format!("{name}.key")))?,
         })
     }
 

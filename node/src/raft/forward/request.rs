@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::auth::credential::Credential;
 
 /// A write for the leader.
-pub(crate) struct Forwarded {
+pub(crate) struct ForwardedWrite {
     /// The encoded proposal.
     pub(crate) proposal: Bytes,
     /// What its caller was authenticated by.

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
 use crate::auth::authenticator::Authenticator;
-use crate::raft::membership::Membership;
+use crate::raft::membership::MembershipManager;
 use crate::raft::propose::Proposer;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
 use crate::shares::Shares;
@@ -22,94 +22,104 @@ use crate::telemetry::spans::Span;
 use crate::telemetry::trace;
 
 /// Frames that wait for the connection.
-const FRAMES: usize = 16;
+const FRAME_QUEUE_LEN: usize = 16;
 /// Most answers in one frame.
-const BATCH: usize = 256;
+const MAX_RESULTS_PER_FRAME: usize = 256;
 
 /// What the leader writes with.
 #[derive(Clone)]
-pub(crate) struct Leader {
+pub(crate) struct ForwardHandler {
     pub(crate) proposer: Proposer,
     pub(crate) authenticator: Arc<Authenticator>,
-    pub(crate) membership: Membership,
+    pub(crate) membership: MembershipManager,
     /// Bytes of forwarded writes in flight. A follower whose share is used up is not read from until some are answered.
-    pub(crate) room: Shares<NodeId>,
+    pub(crate) budget: Shares<NodeId>,
     /// Ends the streams of others, who keep them open for as long as they run.
     pub(crate) stop: CancellationToken,
 }
 
 /// Writes what comes `from` a member, as long as it is one, and answers in the order of the log; frames do not wait for each other.
 pub(crate) fn serve(
-    leader: Leader,
+    handler: ForwardHandler,
     from: NodeId,
     mut frames: Streaming<Frame>,
 ) -> impl Stream<Item = Result<Frame, Status>> {
-    let (answers, outgoing) = mpsc::channel(FRAMES);
+    let (responses, outgoing) = mpsc::channel(FRAME_QUEUE_LEN);
     tokio::spawn(async move {
-        while let Some(Some(Ok(frame))) = leader.stop.run_until_cancelled(frames.next()).await {
+        while let Some(Some(Ok(frame))) = handler.stop.run_until_cancelled(frames.next()).await {
             let request: ForwardRequest = match frame.read() {
                 Ok(request) => request,
                 Err(status) => {
                     // The follower is gone if nobody takes it.
-                    let _ = answers.send(Err(status)).await;
+                    let _ = responses.send(Err(status)).await;
                     return;
                 }
             };
             // Who was removed still has its certificate, and may have a stream from before. A node that does not know its members yet
             // does not lead either.
-            if leader.membership.knows(from) {
+            if handler.membership.contains(from) {
                 let bytes: usize = request.items.iter().map(|item| item.proposal.len()).sum();
-                let room = leader.room.take_when_free(from, bytes.min(leader.room.total())).await;
-                let written = write(leader.clone(), request, answers.clone());
+                let share = handler
+                    .budget
+                    .take_when_free(from, bytes.min(handler.budget.total()))
+                    .await;
+                let task = handle_frame(handler.clone(), request, responses.clone());
                 tokio::spawn(async move {
-                    written.await;
-                    drop(room);
+                    task.await;
+                    drop(share);
                 });
             } else {
-                let refused = request
+                let rejected = request
                     .items
                     .iter()
-                    .map(|item| failed(item.id, ForwardFailure::NotLeader, String::new()));
-                send(&answers, refused.collect()).await;
+                    .map(|item| encode_failure(item.id, ForwardFailure::NotLeader, String::new()));
+                send_results(&responses, rejected.collect()).await;
             }
         }
     });
     ReceiverStream::new(outgoing)
 }
 
-async fn write(leader: Leader, request: ForwardRequest, answers: mpsc::Sender<Result<Frame, Status>>) {
+async fn handle_frame(
+    handler: ForwardHandler,
+    request: ForwardRequest,
+    responses: mpsc::Sender<Result<Frame, Status>>,
+) {
     let mut ids = Vec::with_capacity(request.items.len());
     let mut writes = Vec::with_capacity(request.items.len());
-    let mut refused = Vec::new();
+    let mut rejected = Vec::new();
     for item in request.items {
         let id = item.id;
-        let callers = item.traceparent.as_deref().and_then(trace::parse);
-        match leader.read(item).await {
+        let parent = item.traceparent.as_deref().and_then(trace::parse);
+        match handler.authenticate(item).await {
             Ok(proposal) => {
                 ids.push(id);
                 // Without the caller's context it would be a trace of its own, which nobody looks for.
-                let span = callers.map(|ids| Span::received(|| "forwarded write".to_owned(), Some(ids), &[]));
+                let span = parent.map(|ids| Span::server(|| "forwarded write".to_owned(), Some(ids), &[]));
                 writes.push((proposal, span.unwrap_or_default()));
             }
-            Err((failure, detail)) => refused.push(failed(id, failure, detail)),
+            Err((failure, detail)) => rejected.push(encode_failure(id, failure, detail)),
         }
     }
-    let mut sent = refused.is_empty() || send(&answers, refused).await;
-    let mut attempts = leader.proposer.append_forwarded(writes).ready_chunks(BATCH);
+    let mut sent = rejected.is_empty() || send_results(&responses, rejected).await;
+    let mut attempts = handler
+        .proposer
+        .append_forwarded(writes)
+        .ready_chunks(MAX_RESULTS_PER_FRAME);
     let mut ids = ids.into_iter();
     while sent && let Some(ready) = attempts.next().await {
         let items = ids
             .by_ref()
             .take(ready.len())
             .zip(ready)
-            .map(|(id, attempt)| item(id, attempt));
-        sent = send(&answers, items.collect()).await;
+            .map(|(id, attempt)| encode_attempt(id, attempt));
+        sent = send_results(&responses, items.collect()).await;
     }
 }
 
-impl Leader {
+impl ForwardHandler {
     /// The proposal, in the name of whoever its credential belongs to.
-    async fn read(&self, item: ForwardItem) -> Result<Proposal, (ForwardFailure, String)> {
+    async fn authenticate(&self, item: ForwardItem) -> Result<Proposal, (ForwardFailure, String)> {
         let credential = item.credential();
         let decoded = EncodedProposal::from_bytes(item.proposal).and_then(|encoded| encoded.decode());
         let proposal = decoded.map_err(|error| (ForwardFailure::Unspecified, error.to_string()))?;
@@ -122,22 +132,25 @@ impl Leader {
     }
 }
 
-async fn send(answers: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardAnswer>) -> bool {
-    answers.send(Ok(Frame::of(&ForwardResponse { items }))).await.is_ok()
+async fn send_results(responses: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardAnswer>) -> bool {
+    responses
+        .send(Ok(Frame::from_message(&ForwardResponse { items })))
+        .await
+        .is_ok()
 }
 
-fn item(id: u64, attempt: WriteAttempt) -> ForwardAnswer {
+fn encode_attempt(id: u64, attempt: WriteAttempt) -> ForwardAnswer {
     match attempt {
-        WriteAttempt::Answered(answer) => answered(id, answer),
-        WriteAttempt::NotLeader => failed(id, ForwardFailure::NotLeader, String::new()),
-        WriteAttempt::Overloaded => failed(id, ForwardFailure::Overloaded, String::new()),
-        WriteAttempt::StorageFull => failed(id, ForwardFailure::StorageFull, String::new()),
-        WriteAttempt::Unauthorized(detail) => failed(id, ForwardFailure::Unauthorized, detail),
-        WriteAttempt::Unknown(detail) => failed(id, ForwardFailure::Unknown, detail),
+        WriteAttempt::Answered(result) => encode_result(id, result),
+        WriteAttempt::NotLeader => encode_failure(id, ForwardFailure::NotLeader, String::new()),
+        WriteAttempt::Overloaded => encode_failure(id, ForwardFailure::Overloaded, String::new()),
+        WriteAttempt::StorageFull => encode_failure(id, ForwardFailure::StorageFull, String::new()),
+        WriteAttempt::Unauthorized(detail) => encode_failure(id, ForwardFailure::Unauthorized, detail),
+        WriteAttempt::Unknown(detail) => encode_failure(id, ForwardFailure::Unknown, detail),
     }
 }
 
-fn answered(id: u64, WriteResult { position, verdict }: WriteResult) -> ForwardAnswer {
+fn encode_result(id: u64, WriteResult { position, verdict }: WriteResult) -> ForwardAnswer {
     let verdict = Some(verdict);
     ForwardAnswer {
         id,
@@ -147,7 +160,7 @@ fn answered(id: u64, WriteResult { position, verdict }: WriteResult) -> ForwardA
     }
 }
 
-fn failed(id: u64, failure: ForwardFailure, detail: String) -> ForwardAnswer {
+fn encode_failure(id: u64, failure: ForwardFailure, detail: String) -> ForwardAnswer {
     ForwardAnswer {
         id,
         answer: None,

@@ -24,7 +24,7 @@ pub enum MembershipError {
 
 /// What came of what was asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Changed {
+pub enum MembershipOutcome {
     /// It is a member, and votes once it has caught up.
     Learner(NodeId),
     /// It votes.
@@ -36,7 +36,7 @@ pub enum Changed {
 }
 
 /// What an error of openraft says.
-pub(super) fn refused(error: ClientWriteError<TypeConfig>) -> MembershipError {
+pub(super) fn from_raft_error(error: ClientWriteError<TypeConfig>) -> MembershipError {
     match error {
         ClientWriteError::ForwardToLeader(_)
         // The new leader writes an entry of its own first; moments.

@@ -16,9 +16,9 @@ use tokio::net::TcpListener;
 
 use super::*;
 use crate::raft::channel::Connector;
-use crate::raft::wire::Speaker;
+use crate::raft::wire::LocalPeer;
 
-async fn answer_only_the_offer(request: Request<Incoming>) -> Result<Response<BoxBody<Bytes, Infallible>>, Infallible> {
+async fn respond_only_to_offer(request: Request<Incoming>) -> Result<Response<BoxBody<Bytes, Infallible>>, Infallible> {
     if !request.uri().path().ends_with("/OfferSnapshot") {
         std::future::pending::<()>().await;
     }
@@ -30,27 +30,27 @@ async fn answer_only_the_offer(request: Request<Incoming>) -> Result<Response<Bo
 
 /// Answers keepalives and the offer, like a node whose disk hangs.
 async fn serve_stalled(listener: TcpListener) {
-    let service = hyper::service::service_fn(answer_only_the_offer);
+    let service = hyper::service::service_fn(respond_only_to_offer);
     let (stream, _) = listener.accept().await.expect("a connection");
     let connection = http2::Builder::new(TokioExecutor::new()).serve_connection(TokioIo::new(stream), service);
     drop(connection.await);
 }
 
 #[tokio::test]
-async fn sending_a_snapshot_ends_at_its_deadline() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = confman_store::open(folder.path(), &confman_store::Options::default()).expect("a store");
+async fn snapshot_transfer_fails_at_deadline() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = confman_store::open(dir.path(), &confman_store::Options::default()).expect("a store");
     let mut builder = store.state_machine.get_snapshot_builder().await;
     let snapshot = builder.build_snapshot().await.expect("a snapshot");
 
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("an address").to_string();
     tokio::spawn(serve_stalled(listener));
-    let speaker = Speaker {
+    let local_node = LocalPeer {
         cluster_id: ClusterId::parse("test").expect("an id"),
         node_id: 1,
     };
-    let mut peers = Peers::new(speaker, Connector::new(None));
+    let mut peers = Peers::new(local_node, Connector::new(None));
     let mut peer = peers.new_client(2, &Member { address }).await;
 
     let option = RPCOption::new(Duration::from_millis(50));

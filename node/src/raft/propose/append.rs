@@ -12,25 +12,25 @@ use futures::FutureExt as _;
 use futures::future::Either;
 use tokio::time::{timeout, timeout_at};
 
-use super::{Checks, Proposer};
-use crate::raft::handover::is_disk_behind;
-use crate::raft::validate::{Judge, JudgeError};
+use super::{LeaderChecks, Proposer};
+use crate::raft::leader_transfer::is_disk_behind;
+use crate::raft::validate::{ValidationError, Validator};
 use crate::telemetry::spans::Span;
 
 /// Writes that are judged apart at once.
-pub(super) const MOST_APART: usize = 2;
+pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 2;
 
 /// Why a write is not offered to the log.
-enum Unjudged {
+enum PrepareError {
     /// It is refused.
-    Answered(WriteAttempt),
+    Failed(WriteAttempt),
     /// It takes too long to know, where others wait.
-    TakesLong,
+    TooExpensive,
 }
 
-impl From<WriteAttempt> for Unjudged {
+impl From<WriteAttempt> for PrepareError {
     fn from(attempt: WriteAttempt) -> Self {
-        Self::Answered(attempt)
+        Self::Failed(attempt)
     }
 }
 
@@ -41,25 +41,29 @@ impl Proposer {
         mut proposal: Proposal,
         span: Span,
     ) -> impl Future<Output = WriteAttempt> + Send + 'static {
-        let offered = Instant::now();
+        let submitted_at = Instant::now();
         let limit = limits::WRITE_TIME.duration();
-        let answer = match self.judge(&self.inner.hurried, &mut proposal) {
-            Ok(()) => Ok(Either::Left(self.inner.log.offer(EncodedProposal::encode(&proposal)))),
-            Err(Unjudged::Answered(attempt)) => Err(attempt),
+        let result = match self.prepare_proposal(&self.inner.inline_validator, &mut proposal) {
+            Ok(()) => Ok(Either::Left(
+                self.inner.group_commit.submit(EncodedProposal::encode(&proposal)),
+            )),
+            Err(PrepareError::Failed(attempt)) => Err(attempt),
             // On the heap: others carry no room for it.
-            Err(Unjudged::TakesLong) => Ok(Either::Right(self.clone().append_apart(proposal, limit).boxed())),
+            Err(PrepareError::TooExpensive) => Ok(Either::Right(
+                self.clone().append_with_blocking_validation(proposal, limit).boxed(),
+            )),
         };
         let applies = self.inner.applies.clone();
         async move {
-            let answer = match answer {
-                Ok(answer) => answer,
+            let result = match result {
+                Ok(result) => result,
                 Err(attempt) => return attempt,
             };
-            let Ok(attempt) = timeout_at((offered + limit).into(), answer).await else {
+            let Ok(attempt) = timeout_at((submitted_at + limit).into(), result).await else {
                 return WriteAttempt::Unknown(format!("no commit within {} ms", limit.as_millis()));
             };
-            if let WriteAttempt::Answered(answer) = &attempt {
-                applies.answered(answer.position.index, offered, &span);
+            if let WriteAttempt::Answered(result) = &attempt {
+                applies.record_completion(result.position.index, submitted_at, &span);
             }
             attempt
         }
@@ -67,53 +71,56 @@ impl Proposer {
 
     /// Judges `proposal` on a thread of its own, then offers it. Few are judged so at once: whoever has a costly schema waits
     /// for others who have one, and nobody else does.
-    fn append_apart(
+    fn append_with_blocking_validation(
         self,
         mut proposal: Proposal,
         limit: Duration,
     ) -> impl Future<Output = WriteAttempt> + Send + 'static {
-        let judging = tokio::spawn(async move {
-            let Ok(Ok(place)) = timeout(limit / 2, Arc::clone(&self.inner.apart).acquire_owned()).await else {
+        let task = tokio::spawn(async move {
+            let Ok(Ok(permit)) = timeout(limit / 2, Arc::clone(&self.inner.validation_permits).acquire_owned()).await
+            else {
                 return WriteAttempt::Overloaded;
             };
-            let judging = tokio::task::spawn_blocking(move || {
-                let _place = place;
-                let judged = self.judge(&self.inner.checks.judge, &mut proposal);
-                judged.map(|()| self.inner.log.offer(EncodedProposal::encode(&proposal)))
+            let task = tokio::task::spawn_blocking(move || {
+                let _permit = permit;
+                let prepared = self.prepare_proposal(&self.inner.checks.judge, &mut proposal);
+                prepared.map(|()| self.inner.group_commit.submit(EncodedProposal::encode(&proposal)))
             });
-            match judging.await {
-                Ok(Ok(answer)) => answer.await,
-                Ok(Err(Unjudged::Answered(attempt))) => attempt,
-                Ok(Err(Unjudged::TakesLong)) | Err(_) => {
+            match task.await {
+                Ok(Ok(pending)) => pending.await,
+                Ok(Err(PrepareError::Failed(attempt))) => attempt,
+                Ok(Err(PrepareError::TooExpensive)) | Err(_) => {
                     WriteAttempt::Unknown("a write cannot be validated".to_owned())
                 }
             }
         });
-        judging.map(|attempt| attempt.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned())))
+        task.map(|attempt| attempt.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned())))
     }
 
     /// Adds to `proposal` what the leader does.
-    fn judge(&self, judge: &Judge, proposal: &mut Proposal) -> Result<(), Unjudged> {
-        let Checks {
+    fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
+        let LeaderChecks {
             judge: _,
-            room,
+            room: disk_space,
             clock,
             stats,
         } = &self.inner.checks;
-        if room.is_short() {
+        if disk_space.is_low() {
             Err(WriteAttempt::StorageFull)?;
         }
         if is_disk_behind(stats) {
             Err(WriteAttempt::Overloaded)?;
         }
-        let judged = judge.prepare(&mut proposal.command);
+        let validated = validator.prepare(&mut proposal.command);
         // Only the leader's clock counts, also for forwarded writes. While it cannot be believed somebody else is to lead.
-        proposal.proposed_at = clock.believed().ok_or(WriteAttempt::NotLeader)?;
-        match judged {
+        proposal.proposed_at = clock.trusted_now().ok_or(WriteAttempt::NotLeader)?;
+        match validated {
             Ok(()) => Ok(()),
-            Err(JudgeError::TakesLong) => Err(Unjudged::TakesLong),
-            Err(JudgeError::Refused(rejection)) => Err(WriteAttempt::applied(judge.applied(), Some(Err(rejection))))?,
-            Err(error @ (JudgeError::State(_) | JudgeError::Secret(_))) => {
+            Err(ValidationError::TakesLong) => Err(PrepareError::TooExpensive),
+            Err(ValidationError::Refused(rejection)) => {
+                Err(WriteAttempt::applied(validator.applied(), Some(Err(rejection))))?
+            }
+            Err(error @ (ValidationError::State(_) | ValidationError::Secret(_))) => {
                 tracing::error!(error = with_causes(&error), "a command cannot be validated");
                 Err(WriteAttempt::Unknown(error.to_string()))?
             }

@@ -19,27 +19,31 @@ use super::plain_secrets::{self, PlainSecret};
 use super::verdict::validates_effective_views;
 use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
-use super::violations::{Purpose, Validator};
-use super::{Judge, JudgeError, MOST_REQUESTS};
+use super::violations::{Purpose, ViolationFinder};
+use super::{MAX_REQUESTS_CHECKED, ValidationError, Validator};
 use crate::auth::access::{layers, lineage};
 
 /// What a schema would break.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub struct SchemaImpact {
     /// Violations of the live values.
     pub live: Vec<Violation>,
     /// Requests that could not be published: id, key, and why.
     pub requests: Vec<(RequestId, ConfigKey, Vec<Violation>)>,
 }
 
-impl Judge {
+impl Validator {
     /// What would break in the namespace at `path` if `schema` were its own.
-    pub fn would_break(&self, path: &NamespacePath, schema: Option<&SchemaBinding>) -> Result<Broken, JudgeError> {
+    pub fn schema_impact(
+        &self,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<SchemaImpact, ValidationError> {
         self.state.read(|view| {
-            let lineage = with_schema(view, path, schema)?;
+            let lineage = lineage_with_schema(view, path, schema)?;
             let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
-            Ok(Broken {
-                live: self.live_violations(view, path, &self.holding(view, &owners)?)?,
+            Ok(SchemaImpact {
+                live: self.live_violations(view, path, &self.compile_schema_set(view, &owners)?)?,
                 requests: self.broken_requests(view, path, &lineage)?,
             })
         })
@@ -51,9 +55,9 @@ impl Judge {
         view: &SnapshotView<'_>,
         path: &NamespacePath,
         lineage: &[Arc<ConfigNamespace>],
-    ) -> Result<Vec<(RequestId, ConfigKey, Vec<Violation>)>, JudgeError> {
+    ) -> Result<Vec<(RequestId, ConfigKey, Vec<Violation>)>, ValidationError> {
         let mut broken = Vec::new();
-        for request in view.open_requests(path, MOST_REQUESTS)? {
+        for request in view.open_requests(path, MAX_REQUESTS_CHECKED)? {
             let Some(first) = request.changes().next() else {
                 continue;
             };
@@ -61,15 +65,15 @@ impl Judge {
             let Some(effect) = Effect::on_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
                 continue;
             };
-            let schemas = ViewSchemas::of(self, view, &effect)?;
-            let mut violations = Validator::new(self, view, &edit, Purpose::Write)
+            let schemas = ViewSchemas::new(self, view, &effect)?;
+            let mut violations = ViolationFinder::new(self, view, &edit, Purpose::Write)
                 .run(&schemas, &|_| false)?
                 .violations;
             let plain = edit
                 .new_values()
                 .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
             let changed = plain.filter(|(key, _)| effect.own().key(key).is_some_and(KeyEffect::changes_value));
-            violations.extend(changed.map(|(key, _)| plain_secrets::in_request(key)));
+            violations.extend(changed.map(|(key, _)| plain_secrets::request_violation(key)));
             if !violations.is_empty() {
                 broken.push((request.id.clone(), first.key.clone(), limit_violations(violations)));
             }
@@ -82,13 +86,13 @@ impl Judge {
         &self,
         view: &SnapshotView<'_>,
         path: &NamespacePath,
-        holding: &SchemaSet,
-    ) -> Result<Vec<Violation>, JudgeError> {
+        schema_set: &SchemaSet,
+    ) -> Result<Vec<Violation>, ValidationError> {
         let layers = validated_layers(view, path)?;
-        let mut violations = holding.violations(ViewObject::new(self, view).of(layers.iter())?);
-        let room = MAX_VIOLATIONS.saturating_sub(violations.len());
-        let plain = plain_secrets::find(view, &layers, holding)?;
-        violations.extend(plain.iter().take(room).map(PlainSecret::violation));
+        let mut violations = schema_set.violations(ViewObject::new(self, view).load(layers.iter())?);
+        let remaining = MAX_VIOLATIONS.saturating_sub(violations.len());
+        let plain = plain_secrets::find(view, &layers, schema_set)?;
+        violations.extend(plain.iter().take(remaining).map(PlainSecret::violation));
         Ok(violations)
     }
 
@@ -98,10 +102,14 @@ impl Judge {
         view: &SnapshotView<'_>,
         path: &NamespacePath,
         schema: Option<&SchemaBinding>,
-    ) -> Result<Vec<Warning>, JudgeError> {
-        let lineage = with_schema(view, path, schema)?;
+    ) -> Result<Vec<Warning>, ValidationError> {
+        let lineage = lineage_with_schema(view, path, schema)?;
         let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
-        let plain = plain_secrets::find(view, &validated_layers(view, path)?, &self.holding(view, &owners)?)?;
+        let plain = plain_secrets::find(
+            view,
+            &validated_layers(view, path)?,
+            &self.compile_schema_set(view, &owners)?,
+        )?;
         Ok(plain.iter().map(PlainSecret::warning).collect())
     }
 
@@ -113,7 +121,7 @@ impl Judge {
         command: &Command,
         path: &NamespacePath,
         governance: &Governance,
-    ) -> Result<(), JudgeError> {
+    ) -> Result<(), ValidationError> {
         let ancestors = lineage(view.namespaces(), path);
         let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
             return Ok(());
@@ -124,12 +132,13 @@ impl Judge {
         {
             return Ok(());
         }
-        let holding = self.schemas_in(view, &parent.path)?;
-        if holding.has_secrets() && self.is_hurried {
-            return Err(JudgeError::TakesLong);
+        let schema_set = self.schemas_in(view, &parent.path)?;
+        if schema_set.has_secrets() && self.is_inline {
+            return Err(ValidationError::TakesLong);
         }
         let layers = layers(view.namespaces(), &parent.path);
-        if let Some((owner, key)) = plain_secrets::unprotected(view, &layers, &holding, KeyRules::is_hidden)?.first()
+        if let Some((owner, key)) =
+            plain_secrets::find_unprotected(view, &layers, &schema_set, KeyRules::is_hidden)?.first()
             && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
         {
             Err(Rejection::LooseningNeedsApproval {
@@ -143,7 +152,7 @@ impl Judge {
     }
 
     /// Every schema that holds in `namespace` now.
-    pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, JudgeError> {
+    pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
         self.state.read(|view| self.schemas_in(view, namespace))
     }
 
@@ -151,24 +160,24 @@ impl Judge {
         &self,
         view: &SnapshotView<'_>,
         namespace: &NamespacePath,
-    ) -> Result<SchemaSet, JudgeError> {
-        Ok(self.in_force(view, namespace)?.holding.clone())
+    ) -> Result<SchemaSet, ValidationError> {
+        Ok(self.active_schemas(view, namespace)?.schema_set.clone())
     }
 
     /// What the effective values of `namespace` break of the schemas that hold; none where none does.
-    pub fn violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, JudgeError> {
+    pub fn violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
         self.state.read(|view| {
-            let holding = self.schemas_in(view, namespace)?;
-            if holding.is_empty() {
+            let schema_set = self.schemas_in(view, namespace)?;
+            if schema_set.is_empty() {
                 return Ok(None);
             }
-            self.live_violations(view, namespace, &holding).map(Some)
+            self.live_violations(view, namespace, &schema_set).map(Some)
         })
     }
 }
 
 /// The lineage of `path` if `schema` were its own.
-fn with_schema(
+fn lineage_with_schema(
     view: &SnapshotView<'_>,
     path: &NamespacePath,
     schema: Option<&SchemaBinding>,
@@ -182,7 +191,7 @@ fn with_schema(
 }
 
 /// The namespaces whose values the schemas of `path` see, nearest first.
-fn validated_layers(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, JudgeError> {
+fn validated_layers(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, ValidationError> {
     Ok(if validates_effective_views(view)? {
         layers(view.namespaces(), path)
     } else {

@@ -29,7 +29,7 @@ pub(super) fn violation(key: &ConfigKey, owner: &NamespacePath, versions: &[u64]
 }
 
 /// The violation by an open request with a plain value, which could not be published any more.
-pub(super) fn in_request(key: &ConfigKey) -> Violation {
+pub(super) fn request_violation(key: &ConfigKey) -> Violation {
     let message = "is a secret, and the request has it in plain text; withdraw it and submit a new value";
     key_violation(key.as_str(), ENCRYPTED, message.to_owned())
 }
@@ -55,22 +55,22 @@ impl PlainSecret {
 
 /// Each effective value over `layers` whose key `holding` gives rules for which `is_wanted` holds, and that is stored without the
 /// protection which those ask for.
-pub(super) fn unprotected(
+pub(super) fn find_unprotected(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
-    holding: &SchemaSet,
-    is_wanted: fn(&KeyRules) -> bool,
+    schema_set: &SchemaSet,
+    filter: fn(&KeyRules) -> bool,
 ) -> Result<Vec<(NamespacePath, ConfigKey)>, ReadError> {
     let mut found = Vec::new();
-    for owner in layers.iter().filter(|_| holding.has_secrets()) {
-        for key in state.live_keys(owner, "", super::MOST_KEYS)? {
-            let rules = holding.key_rules(key.as_str());
-            if is_wanted(&rules)
-                && let Some(shown) = state.effective_version(layers, &key)?
-                && shown.namespace == *owner
-                && shown.value.is_some_and(|value| !rules.is_protected(&value))
+    for owner in layers.iter().filter(|_| schema_set.has_secrets()) {
+        for key in state.live_keys(owner, "", super::MAX_KEYS)? {
+            let rules = schema_set.key_rules(key.as_str());
+            if filter(&rules)
+                && let Some(effective) = state.effective_version(layers, &key)?
+                && effective.namespace == *owner
+                && effective.value.is_some_and(|value| !rules.is_protected(&value))
             {
-                found.push((shown.namespace, key));
+                found.push((effective.namespace, key));
             }
         }
     }
@@ -81,9 +81,9 @@ pub(super) fn unprotected(
 pub(super) fn find(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
-    holding: &SchemaSet,
+    schema_set: &SchemaSet,
 ) -> Result<Vec<PlainSecret>, ReadError> {
-    let found = unprotected(state, layers, holding, |rules| rules.encrypted)?;
+    let found = find_unprotected(state, layers, schema_set, |rules| rules.encrypted)?;
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {
         let history = state
             .versions(&owner, &key, None, MAX_VERSIONS)?

@@ -12,22 +12,28 @@ use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaCache};
 use confman_store::{ReadError, SnapshotView};
 
-use super::{Judge, JudgeError};
+use super::{ValidationError, Validator};
 
-impl Judge {
+impl Validator {
     /// The schema in `text`, compiled once.
     pub fn compile(&self, text: &str) -> Result<Arc<CompiledSchema>, Rejection> {
         let compiled = self
             .state
             .read(|view| compile_with_references(&self.schemas, view, text));
-        compiled.map_err(|error| invalid(&error))?
+        compiled.map_err(|error| invalid_schema(&error))?
     }
 
     /// The schema in `text`, if this cluster may use it. In a hurry it must be compiled already.
-    pub(super) fn compiled(&self, view: &SnapshotView<'_>, text: &str) -> Result<Arc<CompiledSchema>, JudgeError> {
-        let schema = if self.is_hurried {
+    pub(super) fn compile_supported(
+        &self,
+        view: &SnapshotView<'_>,
+        text: &str,
+    ) -> Result<Arc<CompiledSchema>, ValidationError> {
+        let schema = if self.is_inline {
             let ready = self.schemas.get_cached(Digest::of(text.as_bytes()));
-            ready.ok_or(JudgeError::TakesLong)?.map_err(|error| invalid(&error))?
+            ready
+                .ok_or(ValidationError::TakesLong)?
+                .map_err(|error| invalid_schema(&error))?
         } else {
             compile_with_references(&self.schemas, view, text)??
         };
@@ -40,12 +46,12 @@ impl Judge {
     }
 
     /// Refuses a command that stores or binds a schema that cannot be used.
-    pub(super) fn check_schema(&self, view: &SnapshotView<'_>, command: &Command) -> Result<(), JudgeError> {
-        let Some(text) = new_text(command) else {
+    pub(super) fn check_schema(&self, view: &SnapshotView<'_>, command: &Command) -> Result<(), ValidationError> {
+        let Some(text) = schema_text(command) else {
             return Ok(());
         };
-        let compiled = self.compiled(view, text);
-        if matches!(compiled, Err(JudgeError::Refused(_))) && !references(text).is_empty() {
+        let compiled = self.compile_supported(view, text);
+        if matches!(compiled, Err(ValidationError::Refused(_))) && !references(text).is_empty() {
             // The compiler's message describes stored schemas. Whoever may not read them gets the refusal of the rules.
             self.dry_run(view, command.clone())??;
             // At version 1 the rules do not check who may read them.
@@ -60,7 +66,7 @@ impl Judge {
 
 /// The schema that `command` carries.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few commands carry a schema")]
-fn new_text(command: &Command) -> Option<&str> {
+fn schema_text(command: &Command) -> Option<&str> {
     match command {
         Command::PutSchema(put) => Some(&put.text),
         Command::DeclareNamespace(DeclareNamespace { settings, .. })
@@ -77,19 +83,23 @@ pub fn compile_with_references(
 ) -> Result<Result<Arc<CompiledSchema>, Rejection>, ReadError> {
     let digest = Digest::of(text.as_bytes());
     if let Some(ready) = cache.get_cached(digest) {
-        return Ok(ready.map_err(|error| invalid(&error)));
+        return Ok(ready.map_err(|error| invalid_schema(&error)));
     }
     // Release 0.1.0 accepts such a `$ref` where it is data, as in `examples`, and that schema needs no stored one.
     if !references(text).is_empty() && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1) {
-        return Ok(cache.get(digest, text).map_err(|error| invalid(&error)));
+        return Ok(cache.get(digest, text).map_err(|error| invalid_schema(&error)));
     }
     let stored = load_referenced(text, |reference| {
         view.schema(reference).map(|found| found.map(|stored| stored.text))
     })?;
-    Ok(stored.and_then(|stored| cache.get_with(digest, text, &stored).map_err(|error| invalid(&error))))
+    Ok(stored.and_then(|stored| {
+        cache
+            .get_with(digest, text, &stored)
+            .map_err(|error| invalid_schema(&error))
+    }))
 }
 
-fn invalid(error: &dyn std::error::Error) -> Rejection {
+fn invalid_schema(error: &dyn std::error::Error) -> Rejection {
     Rejection::InvalidField {
         field: "schema".to_owned(),
         detail: error.to_string(),
@@ -97,7 +107,7 @@ fn invalid(error: &dyn std::error::Error) -> Rejection {
 }
 
 /// The text of the schema that `namespace` itself binds; none if it binds none.
-pub fn own_text<'n>(
+pub fn own_schema_text<'n>(
     view: &SnapshotView<'_>,
     namespace: &'n ConfigNamespace,
 ) -> Result<Option<Cow<'n, str>>, ReadError> {

@@ -14,60 +14,60 @@ use confman_store::{ReadError, SnapshotView};
 
 use super::verdict::validates_effective_views;
 use super::violations::Purpose;
-use super::{Judge, JudgeError, may_read};
+use super::{ValidationError, Validator, may_read};
 
-impl Judge {
+impl Validator {
     /// The verdict on a request that is being submitted.
-    pub(super) fn judge_spec(
+    pub(super) fn validate_submission(
         &self,
         view: &SnapshotView<'_>,
         namespace: &NamespacePath,
         spec: &RequestSpec,
         actor: Option<&Actor>,
-    ) -> Result<Option<Verdict>, JudgeError> {
-        self.check_few(spec.change_refs().filter(|asked| asked.value.is_none()).count())?;
-        let stored = spec.change_refs().map(|asked| stored_value(view, namespace, &asked));
+    ) -> Result<Option<Verdict>, ValidationError> {
+        self.check_inline_key_limit(spec.change_refs().filter(|change| change.value.is_none()).count())?;
+        let stored = spec.change_refs().map(|change| stored_value(view, namespace, &change));
         let stored = stored.collect::<Result<Vec<_>, _>>()?;
-        let values = spec.change_refs().zip(&stored).map(|(asked, stored)| {
-            let given = asked.value.filter(|_| asked.operation == Operation::Put);
-            (asked.key, given.or(stored.as_ref()))
+        let values = spec.change_refs().zip(&stored).map(|(change, stored)| {
+            let given = change.value.filter(|_| change.operation == Operation::Put);
+            (change.key, given.or(stored.as_ref()))
         });
-        self.judge_write(view, namespace, &Edit::Values(values.collect()), actor)
+        self.validate_write(view, namespace, &Edit::Values(values.collect()), actor)
     }
 
     /// The verdict on publishing the request `id` now.
-    pub(super) fn judge_request(
+    pub(super) fn validate_request(
         &self,
         view: &SnapshotView<'_>,
         id: &RequestId,
         actor: Option<&Actor>,
-    ) -> Result<Option<Verdict>, JudgeError> {
+    ) -> Result<Option<Verdict>, ValidationError> {
         let Some(request) = view.request(id)? else {
             return Ok(None);
         };
         let is_validated = request.spec().is_some() || validates_effective_views(view)?;
         let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
         match namespace.and_then(|namespace| request.edit(&namespace)) {
-            Some(edit) => self.judge_write(view, &request.namespace, &edit, actor),
+            Some(edit) => self.validate_write(view, &request.namespace, &edit, actor),
             None => Ok(None),
         }
     }
 
     /// The verdict on restoring what the request `id` replaced.
-    pub(super) fn judge_undo(
+    pub(super) fn validate_undo(
         &self,
         view: &SnapshotView<'_>,
         id: &RequestId,
         actor: Option<&Actor>,
-    ) -> Result<Option<Verdict>, JudgeError> {
+    ) -> Result<Option<Verdict>, ValidationError> {
         let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
             return Ok(None);
         };
-        self.check_few(request.effective_changes().count())?;
+        self.check_inline_key_limit(request.effective_changes().count())?;
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
         let may_read = |path: &NamespacePath| may_read(view, actor, path);
-        let mut verdict = self.verdict(view, &request.namespace, &edit, Purpose::Undo, &may_read)?;
+        let mut verdict = self.build_verdict(view, &request.namespace, &edit, Purpose::Undo, &may_read)?;
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
             // An undo is void once one of its keys has another version. Before cluster version 3 it may change immutable keys.
             verdict.live_version = None;
@@ -78,7 +78,7 @@ impl Judge {
 }
 
 /// The reviewer, if they are authenticated over HTTP.
-pub(super) const fn authenticated(review: &Review) -> Option<&Actor> {
+pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     match review {
         Review::Authenticated(review) => Some(&review.actor),
         Review::Stamped(_) => None,
@@ -89,16 +89,16 @@ pub(super) const fn authenticated(review: &Review) -> Option<&Actor> {
 fn stored_value(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
-    asked: &KeyChangeRef<'_>,
+    change: &KeyChangeRef<'_>,
 ) -> Result<Option<ConfigValue>, ReadError> {
-    match asked.operation {
+    match change.operation {
         Operation::Put => {
-            let Some(digest) = asked.draft else { return Ok(None) };
-            let draft = view.draft(namespace, asked.key)?;
+            let Some(digest) = change.draft else { return Ok(None) };
+            let draft = view.draft(namespace, change.key)?;
             Ok(draft.map(|draft| draft.value).filter(|value| value.digest() == digest))
         }
         Operation::Rollback => {
-            let version = view.version(namespace, asked.key, asked.to_version.unwrap_or(0))?;
+            let version = view.version(namespace, change.key, change.to_version.unwrap_or(0))?;
             Ok(version.and_then(|version| version.value))
         }
         Operation::Delete | Operation::Govern => Ok(None),
@@ -106,7 +106,7 @@ fn stored_value(
 }
 
 /// A plain secret in an object is in etcd and in Git already; the log must not have it too.
-pub(super) fn refuse_plain(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
+pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
     let is_exposed = |change: &KeyChangeRef<'_>| {
         verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_hidden()) && change.value.is_some_and(is_plain)

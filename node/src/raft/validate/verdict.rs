@@ -15,29 +15,29 @@ use confman_schema::{NamespaceObject, SchemaSet};
 use confman_store::SnapshotView;
 
 use super::view_schemas::ViewSchemas;
-use super::violations::{Purpose, Validator};
-use super::{FEW_KEYS, Judge, JudgeError, MayRead};
+use super::violations::{Purpose, ViolationFinder};
+use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 
 /// Up to this many descendants are validated while other writes wait.
-const FEW_DESCENDANTS: usize = 8;
+const MAX_INLINE_DESCENDANTS: usize = 8;
 
 /// True if rules apply to effective views in the cluster of `state`.
-pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, JudgeError> {
+pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, ValidationError> {
     let version = state.cluster()?.map(|cluster| cluster.version);
     Ok(version >= Some(EFFECTIVE_VIEWS))
 }
 
-impl Judge {
+impl Validator {
     /// The verdict on `edit` of `namespace`; none where no schema or final key is involved.
-    pub(super) fn verdict(
+    pub(super) fn build_verdict(
         &self,
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
         purpose: Purpose,
         may_read: MayRead<'_>,
-    ) -> Result<Option<Verdict>, JudgeError> {
+    ) -> Result<Option<Verdict>, ValidationError> {
         let is_effective = validates_effective_views(state)?;
         let descendants = if is_effective {
             inheriting_descendants(state, namespace)?
@@ -47,27 +47,27 @@ impl Judge {
         if descendants.len() > MAX_DESCENDANTS {
             Err(effect::too_many_descendants(namespace))?;
         }
-        let in_force = self.in_force(state, namespace)?;
+        let active = self.active_schemas(state, namespace)?;
         let mut verdict = Verdict {
-            namespaces: in_force.revisions.clone(),
+            namespaces: active.revisions.clone(),
             ..Verdict::default()
         };
         if let Edit::Values(values) = edit
             && !self.depends_on_descendants(state, namespace, edit, &descendants)?
         {
-            let holding = &in_force.holding;
-            if holding.is_empty() {
+            let schema_set = &active.schema_set;
+            if schema_set.is_empty() {
                 return Ok(None);
             }
-            if self.is_valid_anywhere(holding, namespace, edit)? {
-                let rules = values.iter().map(|(key, _)| (*key, holding.key_rules(key.as_str())));
+            if self.is_valid_from_any_state(schema_set, namespace, edit)? {
+                let rules = values.iter().map(|(key, _)| (*key, schema_set.key_rules(key.as_str())));
                 set_rules(&mut verdict, rules.collect());
                 return Ok(Some(verdict));
             }
         }
-        let is_small = matches!(edit, Edit::Values(values) if values.len() <= FEW_KEYS);
-        if self.is_hurried && !(is_small && descendants.len() <= FEW_DESCENDANTS) {
-            return Err(JudgeError::TakesLong);
+        let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
+        if self.is_inline && !(is_small && descendants.len() <= MAX_INLINE_DESCENDANTS) {
+            return Err(ValidationError::TakesLong);
         }
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
@@ -79,7 +79,7 @@ impl Judge {
             // It does not exist here. If it does when this is applied, a verdict for no schemas is outdated.
             return Ok(None);
         };
-        let schemas = ViewSchemas::of(self, state, &effect)?;
+        let schemas = ViewSchemas::new(self, state, &effect)?;
         if let Edit::Values(values) = edit {
             set_rules(
                 &mut verdict,
@@ -87,10 +87,10 @@ impl Judge {
             );
         }
         let started = Instant::now();
-        let found = Validator::new(self, state, edit, purpose).run(&schemas, may_read)?;
+        let found = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
         verdict.violations = found.violations;
         if is_effective {
-            let overridden = self.overridden_spellings(state, &effect, edit, started)?;
+            let overridden = self.overridden_descendants(state, &effect, edit, started)?;
             let read = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
@@ -100,7 +100,7 @@ impl Judge {
                 read,
                 reach: OverrideImpact {
                     overridden: overridden.unwrap_or_default(),
-                    merged: self.merged_into(state, &effect, edit, started)?,
+                    merged: self.merged_descendants(state, &effect, edit, started)?,
                 },
                 forbids_undo: found.forbids_undo,
             }));
@@ -110,7 +110,7 @@ impl Judge {
             if let [only] = keys.as_slice() {
                 verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
             }
-            if !in_force.holding.is_property_only() {
+            if !active.schema_set.is_property_only() {
                 verdict.content_revision = Some(state.content_revision(namespace)?);
             }
         }
@@ -124,7 +124,7 @@ impl Judge {
         namespace: &NamespacePath,
         edit: &Edit<'_>,
         descendants: &[Arc<ConfigNamespace>],
-    ) -> Result<bool, JudgeError> {
+    ) -> Result<bool, ValidationError> {
         if descendants.is_empty() {
             return Ok(false);
         }
@@ -132,7 +132,7 @@ impl Judge {
             return Ok(true);
         }
         let Edit::Values(values) = edit else { return Ok(true) };
-        self.check_few(values.len())?;
+        self.check_inline_key_limit(values.len())?;
         for &(key, new) in values {
             let old = state.live(namespace, key)?.and_then(|live| live.value);
             if old.iter().chain(new).any(|value| may_merge(key, value))
@@ -148,20 +148,20 @@ impl Judge {
 
     /// True if `edit` writes one value that `holding` allows whatever it replaces. Writers of one key then do not outdate each
     /// other's verdicts.
-    fn is_valid_anywhere(
+    fn is_valid_from_any_state(
         &self,
-        holding: &SchemaSet,
+        schema_set: &SchemaSet,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
-    ) -> Result<bool, JudgeError> {
+    ) -> Result<bool, ValidationError> {
         // No value may also mean a rollback to a version that is not applied here yet.
         let Edit::Values(values) = edit else { return Ok(false) };
-        let ([(key, Some(value))], true) = (values.as_slice(), holding.is_property_only()) else {
+        let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
             return Ok(false);
         };
-        let after = NamespaceObject::default().with_change(key, Some(self.held(namespace, key, value)));
-        self.check_quick(holding, &after)?;
-        Ok(holding.is_valid_for_any_previous(&after, key))
+        let after = NamespaceObject::default().with_change(key, Some(self.schema_value(namespace, key, value)));
+        self.check_inline_cost(schema_set, &after)?;
+        Ok(schema_set.is_valid_for_any_previous(&after, key))
     }
 }
 

@@ -10,7 +10,7 @@ use confman_core::outcome::Rejection;
 use confman_schema::{NamespaceObject, SchemaValue};
 use confman_store::{LiveRange, PageBudget, SnapshotView};
 
-use super::{FEW_KEYS, Judge, JudgeError, MOST_KEYS};
+use super::{MAX_INLINE_KEYS, MAX_KEYS, ValidationError, Validator};
 
 /// The keys of one namespace, as they were put on the object.
 struct Layer {
@@ -22,7 +22,7 @@ struct Layer {
 }
 
 pub(super) struct ViewObject<'a, 'v> {
-    judge: &'a Judge,
+    validator: &'a Validator,
     state: &'a SnapshotView<'v>,
     object: NamespaceObject,
     /// From the root down.
@@ -30,9 +30,9 @@ pub(super) struct ViewObject<'a, 'v> {
 }
 
 impl<'a, 'v> ViewObject<'a, 'v> {
-    pub(super) fn new(judge: &'a Judge, state: &'a SnapshotView<'v>) -> Self {
+    pub(super) fn new(validator: &'a Validator, state: &'a SnapshotView<'v>) -> Self {
         Self {
-            judge,
+            validator,
             state,
             object: NamespaceObject::default(),
             layers: Vec::new(),
@@ -40,23 +40,23 @@ impl<'a, 'v> ViewObject<'a, 'v> {
     }
 
     /// The stored view over `layers`, nearest first. A caller that modifies it must restore it before the next call.
-    pub(super) fn of<'p>(
+    pub(super) fn load<'p>(
         &mut self,
         layers: impl DoubleEndedIterator<Item = &'p NamespacePath>,
-    ) -> Result<&mut NamespaceObject, JudgeError> {
-        let wanted: Vec<_> = layers.rev().collect();
-        let pairs = self.layers.iter().zip(&wanted);
+    ) -> Result<&mut NamespaceObject, ValidationError> {
+        let target: Vec<_> = layers.rev().collect();
+        let pairs = self.layers.iter().zip(&target);
         let shared = pairs.take_while(|(layer, path)| layer.namespace == ***path).count();
         for layer in self.layers.drain(shared..).rev() {
-            for (key, held) in layer.replaced {
-                self.object.replace(&key, held);
+            for (key, value) in layer.replaced {
+                self.object.replace(&key, value);
             }
         }
-        wanted.into_iter().skip(shared).try_for_each(|path| self.push(path))?;
+        target.into_iter().skip(shared).try_for_each(|path| self.push(path))?;
         Ok(&mut self.object)
     }
 
-    fn push(&mut self, namespace: &NamespacePath) -> Result<(), JudgeError> {
+    fn push(&mut self, namespace: &NamespacePath) -> Result<(), ValidationError> {
         if let Some(top) = self.layers.last_mut().filter(|top| top.final_keys.is_none()) {
             top.final_keys = Some(self.state.final_keys(&top.namespace)?.into_iter().collect());
         }
@@ -65,15 +65,19 @@ impl<'a, 'v> ViewObject<'a, 'v> {
             prefix: "",
             after: None,
         };
-        let mut room = PageBudget::for_items(if self.judge.is_hurried { FEW_KEYS } else { MOST_KEYS });
+        let mut budget = PageBudget::for_items(if self.validator.is_inline {
+            MAX_INLINE_KEYS
+        } else {
+            MAX_KEYS
+        });
         let mut replaced = Vec::new();
-        let more = self.state.live_versions(range, &mut room, |version| {
+        let more = self.state.live_versions(range, &mut budget, |version| {
             let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
             if let Some(value) = &version.value
                 && !finals.any(|keys| keys.contains(&version.key))
             {
-                let held = self.judge.held(namespace, &version.key, value);
-                let previous = self.object.replace(&version.key, Some(held));
+                let parsed = self.validator.schema_value(namespace, &version.key, value);
+                let previous = self.object.replace(&version.key, Some(parsed));
                 replaced.push((version.key, previous));
             }
         })?;
@@ -84,11 +88,11 @@ impl<'a, 'v> ViewObject<'a, 'v> {
         });
         match more {
             None => Ok(()),
-            Some(_) if self.judge.is_hurried => Err(JudgeError::TakesLong),
+            Some(_) if self.validator.is_inline => Err(ValidationError::TakesLong),
             Some(_) => Err(Rejection::InvalidField {
                 field: "schema".to_owned(),
                 detail: format!(
-                    "a namespace of the effective view has more than {MOST_KEYS} keys or {} bytes, too much for a schema \
+                    "a namespace of the effective view has more than {MAX_KEYS} keys or {} bytes, too much for a schema \
                      about all of them",
                     PageBudget::BYTES
                 ),

@@ -11,7 +11,7 @@ use confman_core::schema::KeyRules;
 use confman_schema::{CompiledSchema, SchemaSet};
 use confman_store::SnapshotView;
 
-use super::{Judge, JudgeError, own_text};
+use super::{ValidationError, Validator, own_schema_text};
 
 /// A binding that can be compared without hashing its text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,16 +24,20 @@ pub(super) struct ViewSchemas<'e> {
     /// The distinct sets.
     sets: Vec<SchemaSet>,
     /// For each of [`Effect::views`], its index in `sets`.
-    of_views: Vec<(&'e ViewEffect, usize)>,
+    set_by_view: Vec<(&'e ViewEffect, usize)>,
     /// The namespaces that bind a schema which relates keys to each other.
     pub(super) cross_key_owners: Vec<&'e NamespacePath>,
 }
 
 impl<'e> ViewSchemas<'e> {
-    pub(super) fn of(judge: &Judge, state: &SnapshotView<'_>, effect: &'e Effect) -> Result<Self, JudgeError> {
+    pub(super) fn new(
+        validator: &Validator,
+        state: &SnapshotView<'_>,
+        effect: &'e Effect,
+    ) -> Result<Self, ValidationError> {
         let mut schemas = Self {
             sets: Vec::new(),
-            of_views: Vec::new(),
+            set_by_view: Vec::new(),
             cross_key_owners: Vec::new(),
         };
         let mut compiled = Vec::<Arc<CompiledSchema>>::new();
@@ -46,11 +50,13 @@ impl<'e> ViewSchemas<'e> {
                     continue;
                 }
                 let index = match by_binding.entry(binding(owner)) {
-                    Entry::Occupied(known) => *known.get(),
-                    Entry::Vacant(unknown) => {
-                        let Some(text) = own_text(state, owner)? else { continue };
-                        compiled.push(judge.compiled(state, &text)?);
-                        *unknown.insert(compiled.len() - 1)
+                    Entry::Occupied(occupied) => *occupied.get(),
+                    Entry::Vacant(vacant) => {
+                        let Some(text) = own_schema_text(state, owner)? else {
+                            continue;
+                        };
+                        compiled.push(validator.compile_supported(state, &text)?);
+                        *vacant.insert(compiled.len() - 1)
                     }
                 };
                 if compiled.get(index).is_some_and(|schema| !schema.is_property_only()) {
@@ -64,14 +70,14 @@ impl<'e> ViewSchemas<'e> {
                 schemas.sets.push(SchemaSet::new(members.collect()));
                 schemas.sets.len() - 1
             });
-            schemas.of_views.push((view, set));
+            schemas.set_by_view.push((view, set));
         }
         Ok(schemas)
     }
 
     /// Each view with its schemas, and a number that is the same for views with the same schemas.
     pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &SchemaSet, usize)> {
-        let views = self.of_views.iter();
+        let views = self.set_by_view.iter();
         views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
     }
 

@@ -16,7 +16,7 @@ use confman_store::SnapshotView;
 use super::plain_secrets;
 use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
-use super::{Judge, JudgeError, MayRead};
+use super::{MayRead, ValidationError, Validator};
 
 /// Keyword of the one violation that stands for those of all descendants that the reader may not know of.
 const DESCENDANT_SCHEMA: &str = "descendant-schema";
@@ -33,7 +33,7 @@ pub(super) enum Purpose {
 }
 
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct ViolationReport {
     pub(super) violations: Vec<Violation>,
     /// One of them is about an immutable or encrypted key.
     pub(super) forbids_undo: bool,
@@ -41,53 +41,62 @@ pub(super) struct Found {
 
 /// A value that a view shows before or after the edit.
 #[derive(Clone)]
-struct Shown {
-    held: SchemaValue,
+struct ViewValue {
+    parsed: SchemaValue,
     /// It is stored, and neither encrypted nor a reference.
     is_plain: bool,
 }
 
-pub(super) struct Validator<'a, 'v> {
-    judge: &'a Judge,
+pub(super) struct ViolationFinder<'a, 'v> {
+    validator: &'a Validator,
     state: &'a SnapshotView<'v>,
     purpose: Purpose,
     new_values: BTreeMap<&'a ConfigKey, &'a ConfigValue>,
     /// Parsed and decrypted once, however many views show them.
-    shown: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<Shown>>,
-    whole: ViewObject<'a, 'v>,
+    value_cache: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<ViewValue>>,
+    view_object: ViewObject<'a, 'v>,
 }
 
-impl<'a, 'v> Validator<'a, 'v> {
-    pub(super) fn new(judge: &'a Judge, state: &'a SnapshotView<'v>, edit: &Edit<'a>, purpose: Purpose) -> Self {
+impl<'a, 'v> ViolationFinder<'a, 'v> {
+    pub(super) fn new(
+        validator: &'a Validator,
+        state: &'a SnapshotView<'v>,
+        edit: &Edit<'a>,
+        purpose: Purpose,
+    ) -> Self {
         Self {
-            judge,
+            validator,
             state,
             purpose,
             new_values: edit.new_values().collect(),
-            shown: BTreeMap::new(),
-            whole: ViewObject::new(judge, state),
+            value_cache: BTreeMap::new(),
+            view_object: ViewObject::new(validator, state),
         }
     }
 
     /// The new violations of every view. Those of descendants say where, if the reader `may_read` them.
-    pub(super) fn run(mut self, schemas: &ViewSchemas<'a>, may_read: MayRead<'_>) -> Result<Found, JudgeError> {
-        let (started, mut found, mut has_unnamed) = (Instant::now(), Found::default(), false);
+    pub(super) fn run(
+        mut self,
+        schemas: &ViewSchemas<'a>,
+        may_read: MayRead<'_>,
+    ) -> Result<ViolationReport, ValidationError> {
+        let (started, mut report, mut has_hidden) = (Instant::now(), ViolationReport::default(), false);
         // By schema set. What the edited namespace reports is not repeated for each descendant.
         let mut without_overrides = BTreeMap::<usize, Vec<Violation>>::new();
         let mut own = None::<Vec<Violation>>;
-        for (view, holding, set) in schemas.views() {
+        for (view, schema_set, set) in schemas.views() {
             if own.is_some() {
                 check_deadline(started)?;
             }
-            let is_shared = holding.is_property_only() && view.has_no_overrides();
+            let is_shared = schema_set.is_property_only() && view.has_no_overrides();
             let mut violations = match without_overrides.get(&set).filter(|_| is_shared) {
-                Some(known) => known.clone(),
-                None => self.of_view(view, holding)?,
+                Some(cached) => cached.clone(),
+                None => self.validate_view(view, schema_set)?,
             };
             if is_shared {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
-            found.forbids_undo |= violations.iter().any(forbids_undo);
+            report.forbids_undo |= violations.iter().any(forbids_undo);
             // Deprecation is about writing a key under that schema, not about inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));
             let Some(own) = &own else {
@@ -103,21 +112,21 @@ impl<'a, 'v> Validator<'a, 'v> {
             }
             if may_read(view.path()) {
                 let named = violations.into_iter().map(|it| in_descendant(it, view.path()));
-                found.violations.extend(named);
+                report.violations.extend(named);
             } else {
-                has_unnamed = true;
+                has_hidden = true;
             }
         }
-        found.violations.extend(has_unnamed.then(unnamed));
+        report.violations.extend(has_hidden.then(hidden_descendant_violation));
         // The namespace's own come first, and are bounded already.
         let own = own.unwrap_or_default();
-        let room = own.len() < confman_core::schema::MAX_VIOLATIONS;
-        found.violations = if room {
-            limit_violations([own, found.violations].concat())
+        let has_capacity = own.len() < confman_core::schema::MAX_VIOLATIONS;
+        report.violations = if has_capacity {
+            limit_violations([own, report.violations].concat())
         } else {
             own
         };
-        Ok(found)
+        Ok(report)
     }
 
     /// True if `violation` is about a key that gets a new value in `view`.
@@ -127,21 +136,25 @@ impl<'a, 'v> Validator<'a, 'v> {
             && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == violation.pointer)
     }
 
-    fn of_view(&mut self, view: &'a ViewEffect, holding: &SchemaSet) -> Result<Vec<Violation>, JudgeError> {
-        if holding.is_empty() {
+    fn validate_view(
+        &mut self,
+        view: &'a ViewEffect,
+        schema_set: &SchemaSet,
+    ) -> Result<Vec<Violation>, ValidationError> {
+        if schema_set.is_empty() {
             return Ok(Vec::new());
         }
         let (mut before, mut after, mut violations) = (Vec::new(), Vec::new(), Vec::new());
         for change in view.keys().filter(|key| key.changes_origin()) {
             let (key, (old, new)) = (change.key(), self.sides(change));
-            let shown = self.shown(key, new)?;
-            if let Some(origin) = new.filter(|_| shown.as_ref().is_some_and(|it| it.is_plain))
-                && holding.key_rules(key.as_str()).encrypted
+            let new_value = self.load_value(key, new)?;
+            if let Some(origin) = new.filter(|_| new_value.as_ref().is_some_and(|it| it.is_plain))
+                && schema_set.key_rules(key.as_str()).encrypted
             {
                 violations.push(plain_secrets::violation(key, &origin.namespace, &[origin.version]));
             }
-            after.push((key, shown.map(|it| it.held)));
-            before.push((key, self.shown(key, old)?.map(|it| it.held)));
+            after.push((key, new_value.map(|it| it.parsed)));
+            before.push((key, self.load_value(key, old)?.map(|it| it.parsed)));
         }
         if before == after {
             return Ok(violations);
@@ -151,23 +164,28 @@ impl<'a, 'v> Validator<'a, 'v> {
             NamespaceObject::default().with_changes(values.iter().cloned())
         };
         let (only_before, only_after) = (only(&before), only(&after));
-        if holding.is_property_only() {
-            violations.extend(self.judge.new_violations(holding, &only_before, &only_after, &keys)?);
+        if schema_set.is_property_only() {
+            violations.extend(
+                self.validator
+                    .new_violations(schema_set, &only_before, &only_after, &keys)?,
+            );
             return Ok(violations);
         }
-        let whole = self.whole.of(view.layers().map(|layer| &layer.path))?;
-        let stored = after.into_iter().map(|(key, held)| (key, whole.replace(key, held)));
+        let object = self.view_object.load(view.layers().map(|layer| &layer.path))?;
+        let stored = after
+            .into_iter()
+            .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
-        self.judge.check_quick(holding, whole)?;
+        self.validator.check_inline_cost(schema_set, object)?;
         // Most changes are valid, and then the view before is not needed.
-        violations.extend(if holding.violations(whole).is_empty() {
-            limit_violations(holding.transition_violations(&only_before, &only_after, keys))
+        violations.extend(if schema_set.violations(object).is_empty() {
+            limit_violations(schema_set.transition_violations(&only_before, &only_after, keys))
         } else {
-            self.judge
-                .new_violations(holding, &whole.with_changes(before), whole, &keys)?
+            self.validator
+                .new_violations(schema_set, &object.with_changes(before), object, &keys)?
         });
-        for (key, held) in stored {
-            whole.replace(key, held);
+        for (key, parsed) in stored {
+            object.replace(key, parsed);
         }
         Ok(violations)
     }
@@ -180,40 +198,44 @@ impl<'a, 'v> Validator<'a, 'v> {
         }
     }
 
-    fn shown(&mut self, key: &'a ConfigKey, origin: Option<&'a Origin>) -> Result<Option<Shown>, JudgeError> {
+    fn load_value(
+        &mut self,
+        key: &'a ConfigKey,
+        origin: Option<&'a Origin>,
+    ) -> Result<Option<ViewValue>, ValidationError> {
         let Some(origin) = origin else {
             return Ok(None);
         };
         let id = (&origin.namespace, key, origin.version);
-        if let Some(known) = self.shown.get(&id) {
-            return Ok(known.clone());
+        if let Some(cached) = self.value_cache.get(&id) {
+            return Ok(cached.clone());
         }
-        let show = |value: &ConfigValue| Shown {
-            held: self.judge.held(&origin.namespace, key, value),
+        let parse = |value: &ConfigValue| ViewValue {
+            parsed: self.validator.schema_value(&origin.namespace, key, value),
             is_plain: !origin.is_new() && plain_secrets::is_plain(value),
         };
-        let shown = if origin.is_new() {
-            self.new_values.get(key).copied().map(show)
+        let loaded = if origin.is_new() {
+            self.new_values.get(key).copied().map(parse)
         } else {
             let version = self.state.version(&origin.namespace, key, origin.version)?;
-            version.and_then(|version| version.value).as_ref().map(show)
+            version.and_then(|version| version.value).as_ref().map(parse)
         };
-        self.shown.insert(id, shown.clone());
-        Ok(shown)
+        self.value_cache.insert(id, loaded.clone());
+        Ok(loaded)
     }
 }
 
-impl Judge {
+impl Validator {
     fn new_violations(
         &self,
-        holding: &SchemaSet,
+        schema_set: &SchemaSet,
         before: &NamespaceObject,
         after: &NamespaceObject,
         keys: &[&ConfigKey],
-    ) -> Result<Vec<Violation>, JudgeError> {
-        self.check_quick(holding, after)?;
-        self.check_quick(holding, before)?;
-        Ok(holding.validate_changes(before, after, keys.iter().copied()))
+    ) -> Result<Vec<Violation>, ValidationError> {
+        self.check_inline_cost(schema_set, after)?;
+        self.check_inline_cost(schema_set, before)?;
+        Ok(schema_set.validate_changes(before, after, keys.iter().copied()))
     }
 }
 
@@ -227,7 +249,7 @@ fn in_descendant(violation: Violation, path: &NamespacePath) -> Violation {
     Violation { message, ..violation }
 }
 
-fn unnamed() -> Violation {
+fn hidden_descendant_violation() -> Violation {
     Violation {
         pointer: String::new(),
         keyword: DESCENDANT_SCHEMA.to_owned(),

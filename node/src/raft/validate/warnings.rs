@@ -19,7 +19,7 @@ use confman_formats::check_syntax;
 use confman_store::{ReadError, SnapshotView};
 
 pub use self::rendering::layout;
-use super::{Judge, JudgeError};
+use super::{ValidationError, Validator};
 use crate::auth::access::lineage;
 
 /// Namespaces or outputs that a message names; it counts the others.
@@ -29,7 +29,7 @@ const MAX_NAMED: usize = 3;
 pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 
 /// A key that gets another value.
-struct Put<'a> {
+struct WrittenValue<'a> {
     key: &'a ConfigKey,
     /// Opened, if it was sealed and this node has the key.
     value: Cow<'a, ConfigValue>,
@@ -37,7 +37,7 @@ struct Put<'a> {
     is_hidden: bool,
 }
 
-impl Judge {
+impl Validator {
     /// The warnings about `request` by the state of `view`; none once it is decided.
     pub fn request_warnings(
         &self,
@@ -49,11 +49,11 @@ impl Judge {
             return Ok(Vec::new());
         }
         let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
-        self.warnings_of_effect(view, request, effect.as_ref(), may_read)
+        self.warnings_for_effect(view, request, effect.as_ref(), may_read)
     }
 
     /// The same for an open request whose `effect` is known.
-    pub(crate) fn warnings_of_effect(
+    pub(crate) fn warnings_for_effect(
         &self,
         view: &SnapshotView<'_>,
         request: &PublishRequest,
@@ -62,7 +62,7 @@ impl Judge {
     ) -> Result<Vec<Warning>, ReadError> {
         let mut warnings = Vec::new();
         if let Some(effect) = effect {
-            warnings.extend(advisory::unprotected(
+            warnings.extend(advisory::unprotected_descendant_warning(
                 view,
                 effect,
                 request.required_approvals,
@@ -72,8 +72,8 @@ impl Judge {
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.value_edit();
-                warnings.extend(self.warnings(view, &edit, effect, may_read)?);
-                self.advisory(view, request, &edit, effect, may_read)
+                warnings.extend(self.deniable_warnings(view, &edit, effect, may_read)?);
+                self.advisory_warnings(view, request, &edit, effect, may_read)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
                 let schema = change.settings.governance.schema.as_ref();
@@ -83,11 +83,11 @@ impl Judge {
         };
         match advisory {
             Ok(advisory) => warnings.extend(advisory),
-            Err(JudgeError::State(error)) => return Err(error),
+            Err(ValidationError::State(error)) => return Err(error),
             // Too much to validate, which the decision will say.
-            Err(JudgeError::Refused(_) | JudgeError::Secret(_) | JudgeError::TakesLong) => {}
+            Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => {}
         }
-        Ok(limited(warnings))
+        Ok(truncate_warnings(warnings))
     }
 
     /// Adds the warnings about `edit` to `verdict`, where the workflow denies them.
@@ -98,24 +98,24 @@ impl Judge {
         edit: &Edit<'_>,
         may_read: MayRead<'_>,
         verdict: &mut Option<Verdict>,
-    ) -> Result<(), JudgeError> {
+    ) -> Result<(), ValidationError> {
         let (Edit::Values(values), true) = (edit, denies_warnings(view, namespace)) else {
             return Ok(());
         };
-        if self.is_hurried {
-            return Err(JudgeError::TakesLong);
+        if self.is_inline {
+            return Err(ValidationError::TakesLong);
         }
         let Some(effect) = Effect::compute(view, &lineage(view.namespaces(), namespace), edit)? else {
             return Ok(());
         };
         let verdict = verdict.get_or_insert_default();
-        let mut warnings = self.warnings(view, edit, &effect, may_read)?;
+        let mut warnings = self.deniable_warnings(view, edit, &effect, may_read)?;
         if !super::validates_effective_views(view)? {
             // Until then a deletion is not compared with the value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
             warnings.retain(|warning| written.contains(&warning.key));
         }
-        verdict.warnings = Some(limited(warnings));
+        verdict.warnings = Some(truncate_warnings(warnings));
         // A new key was compared with the names of the others, and any key with its live value.
         for (key, _) in edit.new_values() {
             match (view.live_head(namespace, key)?, values.as_slice()) {
@@ -128,7 +128,7 @@ impl Judge {
     }
 
     /// The warnings that `workflow.warnings: deny` refuses.
-    fn warnings(
+    fn deniable_warnings(
         &self,
         view: &SnapshotView<'_>,
         edit: &Edit<'_>,
@@ -138,7 +138,7 @@ impl Judge {
         let (Edit::Values(values), namespace) = (edit, effect.own().path()) else {
             return Ok(Vec::new());
         };
-        let in_force = self.in_force(view, namespace).ok();
+        let active = self.active_schemas(view, namespace).ok();
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
         for &(key, value) in values {
             let stored = |origin: Option<&Origin>| match origin {
@@ -147,31 +147,33 @@ impl Judge {
             };
             let change = effect.own().key(key);
             let before = stored(change.and_then(KeyEffect::before))?;
-            let rules = in_force.as_ref().map(|found| found.holding.key_rules(key.as_str()));
+            let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
             let is_secret =
                 rules.is_none_or(|rules| rules.is_hidden()) || before.as_ref().is_some_and(Version::is_secret);
-            let old = before.as_ref().and_then(|it| Typed::stored(it, namespace));
+            let old = before
+                .as_ref()
+                .and_then(|it| ComparedValue::from_version(it, namespace));
             let Some(value) = value else {
                 let after = stored(change.and_then(KeyEffect::after))?;
                 let is_hidden = is_secret || after.as_ref().is_some_and(Version::is_secret);
-                let sides = old.zip(after.as_ref().and_then(|it| Typed::stored(it, namespace)));
+                let sides = old.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
                 warnings.extend(sides.and_then(|(old, new)| changed_type(key, old, new, is_hidden)));
                 deleted.push(key);
                 continue;
             };
-            let put = Put {
+            let put = WrittenValue {
                 key,
-                value: self.opened(namespace, key, value),
+                value: self.decrypted(namespace, key, value),
                 is_hidden: value.protection().is_some()
-                    || in_force
+                    || active
                         .as_ref()
-                        .is_none_or(|it| it.holding.key_rules(key.as_str()).is_hidden()),
+                        .is_none_or(|it| it.schema_set.key_rules(key.as_str()).is_hidden()),
             };
             if let Some(old) = old {
-                if old.origin.is_none() && is_same(&self.opened(namespace, key, old.value), &put.value) {
+                if old.origin.is_none() && has_same_content(&self.decrypted(namespace, key, old.value), &put.value) {
                     continue;
                 }
-                let new = Typed {
+                let new = ComparedValue {
                     value: &put.value,
                     origin: None,
                 };
@@ -192,7 +194,7 @@ fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
 }
 
 /// The first few distinct `names`, and how many more there are.
-fn listed(names: impl IntoIterator<Item = String>) -> String {
+fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
     let first = distinct.by_ref().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
@@ -203,11 +205,11 @@ fn listed(names: impl IntoIterator<Item = String>) -> String {
 }
 
 /// Unlike their digests, this does not depend on how the values are protected.
-fn is_same(one: &ConfigValue, other: &ConfigValue) -> bool {
+fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
     one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
 }
 
-fn invalid_syntax(put: &Put<'_>) -> Option<Warning> {
+fn invalid_syntax(put: &WrittenValue<'_>) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
     let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
     let text = text.filter(|_| is_file && !put.value.is_sealed())?;
@@ -224,14 +226,14 @@ fn invalid_syntax(put: &Put<'_>) -> Option<Warning> {
 
 /// An effective value whose type is compared.
 #[derive(Clone, Copy)]
-struct Typed<'a> {
+struct ComparedValue<'a> {
     value: &'a ConfigValue,
     /// The ancestor that it is inherited from.
     origin: Option<&'a NamespacePath>,
 }
 
-impl<'a> Typed<'a> {
-    fn stored(version: &'a Version, seen_from: &NamespacePath) -> Option<Self> {
+impl<'a> ComparedValue<'a> {
+    fn from_version(version: &'a Version, seen_from: &NamespacePath) -> Option<Self> {
         Some(Self {
             value: version.value.as_ref()?,
             origin: Some(&version.namespace).filter(|origin| *origin != seen_from),
@@ -239,13 +241,13 @@ impl<'a> Typed<'a> {
     }
 }
 
-fn changed_type(key: &ConfigKey, old: Typed<'_>, new: Typed<'_>, is_hidden: bool) -> Option<Warning> {
-    let name = |Typed { value, .. }: Typed<'_>| match value.canonical_bytes().first() {
+fn changed_type(key: &ConfigKey, old: ComparedValue<'_>, new: ComparedValue<'_>, is_hidden: bool) -> Option<Warning> {
+    let name = |ComparedValue { value, .. }: ComparedValue<'_>| match value.canonical_bytes().first() {
         _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_string(),
         Some(b'[') => "array".to_owned(),
         Some(_) | None => "object".to_owned(),
     };
-    let inherited = |side: Typed<'_>| {
+    let inherited = |side: ComparedValue<'_>| {
         side.origin
             .map(|origin| format!(" (inherited from {origin})"))
             .unwrap_or_default()
@@ -260,7 +262,7 @@ fn changed_type(key: &ConfigKey, old: Typed<'_>, new: Typed<'_>, is_hidden: bool
 }
 
 /// At most as many as are listed; the last one counts the rest.
-fn limited(mut warnings: Vec<Warning>) -> Vec<Warning> {
+fn truncate_warnings(mut warnings: Vec<Warning>) -> Vec<Warning> {
     if warnings.len() > Warning::MAX_LISTED {
         let rest = warnings.split_off(Warning::MAX_LISTED - 1);
         let message = format!(

@@ -6,12 +6,12 @@ use rustls::pki_types::CertificateDer;
 
 use super::ForwardItem;
 use crate::auth::credential::Credential;
-use crate::raft::forward::request::Forwarded;
+use crate::raft::forward::request::ForwardedWrite;
 
 impl ForwardItem {
     /// The item `id` of its stream.
-    pub(crate) fn new(id: u64, write: Forwarded) -> Self {
-        let Forwarded {
+    pub(crate) fn new(id: u64, write: ForwardedWrite) -> Self {
+        let ForwardedWrite {
             proposal,
             credential,
             traceparent,

@@ -15,7 +15,7 @@ const TO_HEADER: &str = "confman-to";
 
 /// Who this node is, as every call says and every answer checks.
 #[derive(Clone, Debug)]
-pub struct Speaker {
+pub struct LocalPeer {
     /// The cluster.
     pub cluster_id: ClusterId,
     /// This node.
@@ -35,10 +35,10 @@ impl CallHeaders {
     ///
     /// # Panics
     /// Never: a cluster id is made of letters, digits, `_` and `-`.
-    pub fn new(speaker: &Speaker, to: NodeId) -> Self {
+    pub fn new(local_peer: &LocalPeer, to: NodeId) -> Self {
         Self {
-            cluster: MetadataValue::try_from(speaker.cluster_id.as_str()).expect("cluster ids are ASCII"),
-            from: MetadataValue::from(speaker.node_id),
+            cluster: MetadataValue::try_from(local_peer.cluster_id.as_str()).expect("cluster ids are ASCII"),
+            from: MetadataValue::from(local_peer.node_id),
             to: MetadataValue::from(to),
         }
     }
@@ -58,24 +58,24 @@ impl tonic::service::Interceptor for CallHeaders {
 /// Refuses calls for another cluster, node or protocol before their body is looked at.
 #[derive(Clone, Debug)]
 pub struct CheckHeaders {
-    speaker: Speaker,
+    local_peer: LocalPeer,
     /// The bootstrap service is asked for its id, so it takes calls to no id in particular.
     any_target: bool,
 }
 
 impl CheckHeaders {
     /// For calls that mean exactly this node.
-    pub fn exact(speaker: Speaker) -> Self {
+    pub fn exact(local_peer: LocalPeer) -> Self {
         Self {
-            speaker,
+            local_peer,
             any_target: false,
         }
     }
 
     /// For the call that asks which node this is.
-    pub fn any_target(speaker: Speaker) -> Self {
+    pub fn any_target(local_peer: LocalPeer) -> Self {
         Self {
-            speaker,
+            local_peer,
             any_target: true,
         }
     }
@@ -89,12 +89,12 @@ impl tonic::service::Interceptor for CheckHeaders {
             return Err(mismatch("protocol version", protocol, &PROTOCOL.to_string()));
         }
         let cluster = header(metadata, CLUSTER_HEADER)?;
-        if cluster != self.speaker.cluster_id.as_str() {
-            return Err(mismatch("cluster", cluster, self.speaker.cluster_id.as_str()));
+        if cluster != self.local_peer.cluster_id.as_str() {
+            return Err(mismatch("cluster", cluster, self.local_peer.cluster_id.as_str()));
         }
         let to = header(metadata, TO_HEADER)?;
-        if !self.any_target && to.parse() != Ok(self.speaker.node_id) {
-            return Err(mismatch("node id", to, &self.speaker.node_id.to_string()));
+        if !self.any_target && to.parse() != Ok(self.local_peer.node_id) {
+            return Err(mismatch("node id", to, &self.local_peer.node_id.to_string()));
         }
         let from = header(metadata, FROM_HEADER)?;
         if from.parse::<NodeId>().is_err() {
@@ -126,8 +126,8 @@ mod tests {
 
     use super::*;
 
-    fn speaker(cluster: &str, node_id: NodeId) -> Speaker {
-        Speaker {
+    fn peer(cluster: &str, node_id: NodeId) -> LocalPeer {
+        LocalPeer {
             cluster_id: ClusterId::parse(cluster).expect("a valid id"),
             node_id,
         }
@@ -142,24 +142,24 @@ mod tests {
     }
 
     #[test]
-    fn a_call_to_this_node_of_this_cluster_passes() {
-        let headers = CallHeaders::new(&speaker("c1", 1), 2);
-        assert_eq!(check(&headers, CheckHeaders::exact(speaker("c1", 2))), Ok(()));
+    fn matching_cluster_and_node_is_accepted() {
+        let headers = CallHeaders::new(&peer("c1", 1), 2);
+        assert_eq!(check(&headers, CheckHeaders::exact(peer("c1", 2))), Ok(()));
     }
 
     #[test]
-    fn a_call_for_another_cluster_or_node_is_refused() {
-        let headers = CallHeaders::new(&speaker("c1", 1), 2);
-        let other_cluster = check(&headers, CheckHeaders::exact(speaker("c2", 2)));
+    fn wrong_cluster_or_node_is_rejected() {
+        let headers = CallHeaders::new(&peer("c1", 1), 2);
+        let other_cluster = check(&headers, CheckHeaders::exact(peer("c2", 2)));
         assert_eq!(other_cluster, Err("cluster \"c1\" is not \"c2\"".to_owned()));
-        let other_node = check(&headers, CheckHeaders::exact(speaker("c1", 3)));
+        let other_node = check(&headers, CheckHeaders::exact(peer("c1", 3)));
         assert_eq!(other_node, Err("node id \"2\" is not \"3\"".to_owned()));
-        assert_eq!(check(&headers, CheckHeaders::any_target(speaker("c1", 3))), Ok(()));
+        assert_eq!(check(&headers, CheckHeaders::any_target(peer("c1", 3))), Ok(()));
     }
 
     #[test]
-    fn a_call_without_headers_is_refused() {
-        let refused = CheckHeaders::exact(speaker("c1", 1)).call(Request::new(()));
-        assert!(refused.is_err());
+    fn missing_headers_are_rejected() {
+        let rejected = CheckHeaders::exact(peer("c1", 1)).call(Request::new(()));
+        assert!(rejected.is_err());
     }
 }

@@ -17,11 +17,11 @@ use super::with_causes;
 use crate::egress::EgressProxy;
 
 /// Bytes that are read, and sent, at once; S3 wants parts of 5 MiB at least.
-const PIECE_BYTES: usize = 8 << 20;
+const CHUNK_BYTES: usize = 8 << 20;
 /// Bytes that are hashed without a pause: less than a millisecond.
-const HASHED_AT_ONCE: usize = 256 << 10;
+const HASH_STEP_BYTES: usize = 256 << 10;
 /// Parts of a file that are on their way at once.
-const PARTS_AT_ONCE: usize = 2;
+const MAX_CONCURRENT_PARTS: usize = 2;
 
 /// A place for backups. Cheap to clone.
 #[derive(Clone)]
@@ -41,7 +41,7 @@ pub enum Destination {
 impl fmt::Debug for Destination {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Folder(folder) => write!(formatter, "{}", folder.display()),
+            Self::Folder(dir) => write!(formatter, "{}", dir.display()),
             Self::Bucket { store, prefix } => write!(formatter, "{store}/{prefix}"),
         }
     }
@@ -85,7 +85,7 @@ pub enum DestinationError {
     },
 }
 
-fn file(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> DestinationError {
+fn file_error(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> DestinationError {
     move |source| DestinationError::File {
         step,
         path: path.to_owned(),
@@ -93,10 +93,10 @@ fn file(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Destinatio
     }
 }
 
-fn object(step: &'static str, place: &str) -> impl FnOnce(object_store::Error) -> DestinationError {
+fn bucket_error(step: &'static str, location: &str) -> impl FnOnce(object_store::Error) -> DestinationError {
     move |source| DestinationError::Bucket {
         step,
-        place: place.to_owned(),
+        place: location.to_owned(),
         source,
     }
 }
@@ -108,214 +108,229 @@ impl Destination {
     /// # Errors
     /// If the URL names no place, or the environment contradicts itself.
     pub fn parse(url: &str) -> Result<Self, DestinationError> {
-        let refused = |detail: &str| DestinationError::Url {
+        let invalid = |detail: &str| DestinationError::Url {
             url: url.to_owned(),
             detail: detail.to_owned(),
         };
-        if let Some(folder) = url.strip_prefix("file://") {
-            return if folder.starts_with('/') {
-                Ok(Self::Folder(PathBuf::from(folder)))
+        if let Some(dir) = url.strip_prefix("file://") {
+            return if dir.starts_with('/') {
+                Ok(Self::Folder(PathBuf::from(dir)))
             } else {
-                Err(refused("a directory path must begin with /"))
+                Err(invalid("a directory path must begin with /"))
             };
         }
-        let (connect, rest): (clients::Connect, _) = match url.split_once("://") {
+        let (connect, rest): (clients::BuildClient, _) = match url.split_once("://") {
             Some(("s3", rest)) => (clients::s3, rest),
             Some(("gs", rest)) => (clients::gcs, rest),
             Some(("az", rest)) => (clients::azure, rest),
-            Some(_) | None => return Err(refused("the scheme is not file, s3, gs or az")),
+            Some(_) | None => return Err(invalid("the scheme is not file, s3, gs or az")),
         };
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         if bucket.is_empty() {
-            return Err(refused("the bucket is missing"));
+            return Err(invalid("the bucket is missing"));
         }
         // The client takes the one of the process; a second call changes nothing.
         drop(rustls::crypto::ring::default_provider().install_default());
-        let proxy = EgressProxy::from_env().map_err(|error| refused(&error.to_string()))?;
+        let proxy = EgressProxy::from_env().map_err(|error| invalid(&error.to_string()))?;
         Ok(Self::Bucket {
-            store: connect(bucket, proxy.as_ref()).map_err(|error| refused(&with_causes(&error)))?,
+            store: connect(bucket, proxy.as_ref()).map_err(|error| invalid(&with_causes(&error)))?,
             prefix: prefix.trim_matches('/').to_owned(),
         })
     }
 
-    fn object_path(prefix: &str, place: &str) -> ObjectPath {
-        let parts = prefix.split('/').chain(place.split('/'));
+    fn object_path(prefix: &str, location: &str) -> ObjectPath {
+        let parts = prefix.split('/').chain(location.split('/'));
         parts.filter(|part| !part.is_empty()).collect()
     }
 
     /// Stores a small file.
-    pub(super) async fn put(&self, place: &str, bytes: &[u8]) -> Result<(), DestinationError> {
+    pub(super) async fn put(&self, location: &str, bytes: &[u8]) -> Result<(), DestinationError> {
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
-                let mut aside = path.clone();
-                aside.set_extension("tmp");
-                let parent = make_parent(&path).await?;
-                let mut written = fs::File::create(&aside).await.map_err(file("create", &aside))?;
-                written.write_all(bytes).await.map_err(file("write", &aside))?;
-                finish(written, &aside).await?;
-                fs::rename(&aside, &path).await.map_err(file("rename", &aside))?;
-                sync_folder(&parent).await
+            Self::Folder(dir) => {
+                let path = dir.join(location);
+                let mut temp_path = path.clone();
+                temp_path.set_extension("tmp");
+                let parent = create_parent_dir(&path).await?;
+                let mut output = fs::File::create(&temp_path)
+                    .await
+                    .map_err(file_error("create", &temp_path))?;
+                output.write_all(bytes).await.map_err(file_error("write", &temp_path))?;
+                flush_and_sync(output, &temp_path).await?;
+                fs::rename(&temp_path, &path)
+                    .await
+                    .map_err(file_error("rename", &temp_path))?;
+                sync_dir(&parent).await
             }
             Self::Bucket { store, prefix } => {
                 let payload = bytes.to_vec().into();
-                let stored = store.put(&Self::object_path(prefix, place), payload).await;
-                stored.map(drop).map_err(object("write", place))
+                let stored = store.put(&Self::object_path(prefix, location), payload).await;
+                stored.map(drop).map_err(bucket_error("write", location))
             }
         }
     }
 
     /// Stores the file at `from`, and says what was stored.
-    pub(super) async fn put_file(&self, place: &str, from: &Path) -> Result<Stored, DestinationError> {
-        let mut source = fs::File::open(from).await.map_err(file("open", from))?;
-        let mut read = Read::default();
+    pub(super) async fn put_file(&self, location: &str, from: &Path) -> Result<StoredFile, DestinationError> {
+        let mut source = fs::File::open(from).await.map_err(file_error("open", from))?;
+        let mut hasher = FileHasher::default();
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
-                let parent = make_parent(&path).await?;
-                let mut written = fs::File::create(&path).await.map_err(file("create", &path))?;
-                while let Some(piece) = read.next(&mut source, from).await? {
-                    written.write_all(&piece).await.map_err(file("write", &path))?;
+            Self::Folder(dir) => {
+                let path = dir.join(location);
+                let parent = create_parent_dir(&path).await?;
+                let mut output = fs::File::create(&path).await.map_err(file_error("create", &path))?;
+                while let Some(chunk) = hasher.read_chunk(&mut source, from).await? {
+                    output.write_all(&chunk).await.map_err(file_error("write", &path))?;
                 }
-                finish(written, &path).await?;
-                sync_folder(&parent).await?;
+                flush_and_sync(output, &path).await?;
+                sync_dir(&parent).await?;
             }
             Self::Bucket { store, prefix } => {
-                let to = Self::object_path(prefix, place);
-                let first = read.next(&mut source, from).await?.unwrap_or_default();
-                if first.len() < PIECE_BYTES {
-                    store.put(&to, first.into()).await.map_err(object("write", place))?;
+                let to = Self::object_path(prefix, location);
+                let first = hasher.read_chunk(&mut source, from).await?.unwrap_or_default();
+                if first.len() < CHUNK_BYTES {
+                    store
+                        .put(&to, first.into())
+                        .await
+                        .map_err(bucket_error("write", location))?;
                 } else {
-                    let upload = store.put_multipart(&to).await.map_err(object("write", place))?;
-                    let mut upload = WriteMultipart::new_with_chunk_size(upload, PIECE_BYTES);
+                    let upload = store
+                        .put_multipart(&to)
+                        .await
+                        .map_err(bucket_error("write", location))?;
+                    let mut upload = WriteMultipart::new_with_chunk_size(upload, CHUNK_BYTES);
                     upload.write(&first);
-                    let sent = send_rest(&mut upload, &mut read, &mut source, from, place).await;
+                    let sent = upload_remaining_parts(&mut upload, &mut hasher, &mut source, from, location).await;
                     if let Err(error) = sent {
                         // The store would keep the parts, and somebody would pay for them.
                         drop(upload.abort().await);
                         return Err(error);
                     }
-                    upload.finish().await.map_err(object("write", place))?;
+                    upload.finish().await.map_err(bucket_error("write", location))?;
                 }
             }
         }
-        Ok(Stored {
-            bytes: read.bytes,
-            crc32c: read.crc32c,
-            sha256: read.sha256(),
+        Ok(StoredFile {
+            bytes: hasher.bytes,
+            crc32c: hasher.crc32c,
+            sha256: hasher.sha256(),
         })
     }
 
     /// A small file; none if it is not there.
-    pub(super) async fn get(&self, place: &str) -> Result<Option<Vec<u8>>, DestinationError> {
+    pub(super) async fn get(&self, location: &str) -> Result<Option<Vec<u8>>, DestinationError> {
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
+            Self::Folder(dir) => {
+                let path = dir.join(location);
                 match fs::read(&path).await {
                     Ok(bytes) => Ok(Some(bytes)),
                     Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-                    Err(error) => Err(file("read", &path)(error)),
+                    Err(error) => Err(file_error("read", &path)(error)),
                 }
             }
-            Self::Bucket { store, prefix } => match store.get(&Self::object_path(prefix, place)).await {
+            Self::Bucket { store, prefix } => match store.get(&Self::object_path(prefix, location)).await {
                 Ok(found) => {
-                    let bytes = found.bytes().await.map_err(object("read", place))?;
+                    let bytes = found.bytes().await.map_err(bucket_error("read", location))?;
                     Ok(Some(bytes.to_vec()))
                 }
                 Err(object_store::Error::NotFound { .. }) => Ok(None),
-                Err(error) => Err(object("read", place)(error)),
+                Err(error) => Err(bucket_error("read", location)(error)),
             },
         }
     }
 
     /// Brings a file to `to`; its SHA-256.
-    pub(super) async fn get_file(&self, place: &str, to: &Path) -> Result<String, DestinationError> {
-        make_parent(to).await?;
-        let mut written = fs::File::create(to).await.map_err(file("create", to))?;
-        let mut read = Read::default();
+    pub(super) async fn get_file(&self, location: &str, to: &Path) -> Result<String, DestinationError> {
+        create_parent_dir(to).await?;
+        let mut output = fs::File::create(to).await.map_err(file_error("create", to))?;
+        let mut hasher = FileHasher::default();
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
-                let mut source = fs::File::open(&path).await.map_err(file("open", &path))?;
-                while let Some(piece) = read.next(&mut source, &path).await? {
-                    written.write_all(&piece).await.map_err(file("write", to))?;
+            Self::Folder(dir) => {
+                let path = dir.join(location);
+                let mut source = fs::File::open(&path).await.map_err(file_error("open", &path))?;
+                while let Some(chunk) = hasher.read_chunk(&mut source, &path).await? {
+                    output.write_all(&chunk).await.map_err(file_error("write", to))?;
                 }
             }
             Self::Bucket { store, prefix } => {
-                let found = store.get(&Self::object_path(prefix, place)).await;
-                let mut pieces = found.map_err(object("read", place))?.into_stream();
-                while let Some(piece) = pieces.try_next().await.map_err(object("read", place))? {
-                    read.add(&piece).await;
-                    written.write_all(&piece).await.map_err(file("write", to))?;
+                let found = store.get(&Self::object_path(prefix, location)).await;
+                let mut chunks = found.map_err(bucket_error("read", location))?.into_stream();
+                while let Some(chunk) = chunks.try_next().await.map_err(bucket_error("read", location))? {
+                    hasher.update(&chunk).await;
+                    output.write_all(&chunk).await.map_err(file_error("write", to))?;
                 }
             }
         }
-        finish(written, to).await?;
-        Ok(read.sha256())
+        flush_and_sync(output, to).await?;
+        Ok(hasher.sha256())
     }
 
     /// Names of the folders in `place`, in order.
-    pub(super) async fn folders(&self, place: &str) -> Result<Vec<String>, DestinationError> {
-        let mut found = Vec::new();
+    pub(super) async fn list_dirs(&self, location: &str) -> Result<Vec<String>, DestinationError> {
+        let mut names = Vec::new();
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
+            Self::Folder(dir) => {
+                let path = dir.join(location);
                 let mut entries = match fs::read_dir(&path).await {
                     Ok(entries) => entries,
                     // Nothing was stored yet.
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(found),
-                    Err(error) => return Err(file("list", &path)(error)),
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(names),
+                    Err(error) => return Err(file_error("list", &path)(error)),
                 };
-                while let Some(entry) = entries.next_entry().await.map_err(file("list", &path))? {
-                    let is_folder = entry.file_type().await.map_err(file("list", &path))?.is_dir();
+                while let Some(entry) = entries.next_entry().await.map_err(file_error("list", &path))? {
+                    let is_dir = entry.file_type().await.map_err(file_error("list", &path))?.is_dir();
                     // That one belongs to the file system, and only root may look into it.
-                    if is_folder && entry.file_name() != "lost+found" {
-                        found.push(entry.file_name().to_string_lossy().into_owned());
+                    if is_dir && entry.file_name() != "lost+found" {
+                        names.push(entry.file_name().to_string_lossy().into_owned());
                     }
                 }
             }
             Self::Bucket { store, prefix } => {
-                let listed = store.list_with_delimiter(Some(&Self::object_path(prefix, place))).await;
-                let prefixes = listed.map_err(object("list", place))?.common_prefixes;
-                found.extend(prefixes.iter().filter_map(|path| path.filename()).map(str::to_owned));
+                let listed = store
+                    .list_with_delimiter(Some(&Self::object_path(prefix, location)))
+                    .await;
+                let prefixes = listed.map_err(bucket_error("list", location))?.common_prefixes;
+                names.extend(prefixes.iter().filter_map(|path| path.filename()).map(str::to_owned));
             }
         }
-        found.sort_unstable();
-        Ok(found)
+        names.sort_unstable();
+        Ok(names)
     }
 
     /// Removes a file; one that is not there is gone already.
-    pub(super) async fn delete(&self, place: &str) -> Result<(), DestinationError> {
+    pub(super) async fn delete(&self, location: &str) -> Result<(), DestinationError> {
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
+            Self::Folder(dir) => {
+                let path = dir.join(location);
                 match fs::remove_file(&path).await {
-                    Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file("remove", &path)(error)),
+                    Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_error("remove", &path)(error)),
                     Ok(()) | Err(_) => Ok(()),
                 }
             }
-            Self::Bucket { store, prefix } => match store.delete(&Self::object_path(prefix, place)).await {
+            Self::Bucket { store, prefix } => match store.delete(&Self::object_path(prefix, location)).await {
                 Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
-                Err(error) => Err(object("remove", place)(error)),
+                Err(error) => Err(bucket_error("remove", location)(error)),
             },
         }
     }
 
     /// Removes a folder and whatever is in it.
-    pub(super) async fn delete_folder(&self, place: &str) -> Result<(), DestinationError> {
+    pub(super) async fn delete_dir(&self, location: &str) -> Result<(), DestinationError> {
         match self {
-            Self::Folder(folder) => {
-                let path = folder.join(place);
+            Self::Folder(dir) => {
+                let path = dir.join(location);
                 match fs::remove_dir_all(&path).await {
-                    Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file("remove", &path)(error)),
+                    Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_error("remove", &path)(error)),
                     Ok(()) | Err(_) => Ok(()),
                 }
             }
             Self::Bucket { store, prefix } => {
-                let folder = Self::object_path(prefix, place);
-                let mut left = store.list(Some(&folder));
-                while let Some(found) = left.try_next().await.map_err(object("list", place))? {
-                    store.delete(&found.location).await.map_err(object("remove", place))?;
+                let dir = Self::object_path(prefix, location);
+                let mut objects = store.list(Some(&dir));
+                while let Some(found) = objects.try_next().await.map_err(bucket_error("list", location))? {
+                    store
+                        .delete(&found.location)
+                        .await
+                        .map_err(bucket_error("remove", location))?;
                 }
                 Ok(())
             }
@@ -324,23 +339,23 @@ impl Destination {
 }
 
 /// Sends what comes after the first part.
-async fn send_rest(
+async fn upload_remaining_parts(
     upload: &mut WriteMultipart,
-    read: &mut Read,
+    hasher: &mut FileHasher,
     source: &mut fs::File,
     from: &Path,
-    place: &str,
+    location: &str,
 ) -> Result<(), DestinationError> {
-    while let Some(piece) = read.next(source, from).await? {
-        let room = upload.wait_for_capacity(PARTS_AT_ONCE).await;
-        room.map_err(object("write", place))?;
-        upload.write(&piece);
+    while let Some(chunk) = hasher.read_chunk(source, from).await? {
+        let capacity = upload.wait_for_capacity(MAX_CONCURRENT_PARTS).await;
+        capacity.map_err(bucket_error("write", location))?;
+        upload.write(&chunk);
     }
     Ok(())
 }
 
 /// What was stored of a file.
-pub(super) struct Stored {
+pub(super) struct StoredFile {
     pub(super) bytes: u64,
     pub(super) crc32c: u32,
     /// In hexadecimal.
@@ -349,26 +364,26 @@ pub(super) struct Stored {
 
 /// A file as it is read.
 #[derive(Default)]
-struct Read {
+struct FileHasher {
     bytes: u64,
     crc32c: u32,
     hash: Sha256,
 }
 
-impl Read {
+impl FileHasher {
     /// The next piece: a whole one, but for the last.
-    async fn next(&mut self, source: &mut fs::File, path: &Path) -> Result<Option<Vec<u8>>, DestinationError> {
-        let mut piece = Vec::new();
-        let limited = source.take(PIECE_BYTES as u64).read_to_end(&mut piece).await;
-        limited.map_err(file("read", path))?;
-        self.add(&piece).await;
-        Ok((!piece.is_empty()).then_some(piece))
+    async fn read_chunk(&mut self, source: &mut fs::File, path: &Path) -> Result<Option<Vec<u8>>, DestinationError> {
+        let mut chunk = Vec::new();
+        let limited = source.take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await;
+        limited.map_err(file_error("read", path))?;
+        self.update(&chunk).await;
+        Ok((!chunk.is_empty()).then_some(chunk))
     }
 
     /// Hashes `piece`, and lets others run in between: requests are answered by the same threads.
-    async fn add(&mut self, piece: &[u8]) {
-        self.bytes += piece.len() as u64;
-        for part in piece.chunks(HASHED_AT_ONCE) {
+    async fn update(&mut self, chunk: &[u8]) {
+        self.bytes += chunk.len() as u64;
+        for part in chunk.chunks(HASH_STEP_BYTES) {
             self.hash.update(part);
             self.crc32c = crc32c::crc32c_append(self.crc32c, part);
             tokio::task::yield_now().await;
@@ -380,21 +395,23 @@ impl Read {
     }
 }
 
-async fn make_parent(path: &Path) -> Result<PathBuf, DestinationError> {
+async fn create_parent_dir(path: &Path) -> Result<PathBuf, DestinationError> {
     let parent = path.parent().unwrap_or(path).to_owned();
-    fs::create_dir_all(&parent).await.map_err(file("create", &parent))?;
+    fs::create_dir_all(&parent)
+        .await
+        .map_err(file_error("create", &parent))?;
     Ok(parent)
 }
 
 /// Makes `written` durable. Tokio writes the last piece behind the caller's back, and only `flush` tells whether that failed.
-async fn finish(mut written: fs::File, path: &Path) -> Result<(), DestinationError> {
-    written.flush().await.map_err(file("write", path))?;
-    written.sync_all().await.map_err(file("sync", path))
+async fn flush_and_sync(mut output: fs::File, path: &Path) -> Result<(), DestinationError> {
+    output.flush().await.map_err(file_error("write", path))?;
+    output.sync_all().await.map_err(file_error("sync", path))
 }
 
-async fn sync_folder(path: &Path) -> Result<(), DestinationError> {
-    let opened = fs::File::open(path).await.map_err(file("open", path))?;
-    opened.sync_all().await.map_err(file("sync", path))
+async fn sync_dir(path: &Path) -> Result<(), DestinationError> {
+    let opened = fs::File::open(path).await.map_err(file_error("open", path))?;
+    opened.sync_all().await.map_err(file_error("sync", path))
 }
 
 #[cfg(test)]

@@ -8,11 +8,12 @@ use confman_store::{SnapshotDir, SnapshotError};
 
 use super::destination::{Destination, DestinationError};
 use super::manifest::{self, BackupManifest};
-use super::{LOG, SNAPSHOT};
+use super::{LOG_FILE, SNAPSHOT_DIR};
+pub use crate::compat::tasks_backup_fetch::*;
 
 /// Which backup is wanted.
 #[derive(Clone, Debug, Default)]
-pub struct Wanted {
+pub struct BackupSelector {
     /// Of which cluster; needed where there are backups of several.
     pub cluster_id: Option<ClusterId>,
     /// Its name; the newest where there is none.
@@ -21,11 +22,11 @@ pub struct Wanted {
     pub at_index: Option<u64>,
 }
 
-impl Wanted {
-    fn is(&self, backup: &BackupManifest) -> bool {
+impl BackupSelector {
+    fn matches(&self, backup: &BackupManifest) -> bool {
         let is_named = self.name.as_ref().is_none_or(|name| backup.name == *name);
-        let reaches = |index: u64| (backup.snapshot_index..=backup.last_index).contains(&index);
-        is_named && self.at_index.is_none_or(reaches)
+        let covers = |index: u64| (backup.snapshot_index..=backup.last_index).contains(&index);
+        is_named && self.at_index.is_none_or(covers)
     }
 }
 
@@ -82,7 +83,7 @@ pub enum FetchError {
 
 /// A backup on this machine.
 #[derive(Debug)]
-pub struct Fetched {
+pub struct FetchedBackup {
     /// What it is of.
     pub manifest: BackupManifest,
     /// Its snapshot, if there was one when it was taken.
@@ -90,7 +91,7 @@ pub struct Fetched {
     log: PathBuf,
 }
 
-impl Fetched {
+impl FetchedBackup {
     /// The log entries after the snapshot.
     ///
     /// # Errors
@@ -106,18 +107,18 @@ impl Fetched {
 ///
 /// # Errors
 /// If there is none, or it is unclear which is meant.
-pub async fn find(source: &Destination, wanted: &Wanted) -> Result<BackupManifest, FetchError> {
-    let found = manifest::list(source, wanted.cluster_id.as_ref()).await?;
-    let mut clusters: Vec<_> = found.iter().map(|backup| backup.cluster_id.as_str()).collect();
+pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<BackupManifest, FetchError> {
+    let backups = manifest::list(source, selector.cluster_id.as_ref()).await?;
+    let mut clusters: Vec<_> = backups.iter().map(|backup| backup.cluster_id.as_str()).collect();
     clusters.sort_unstable();
     clusters.dedup();
-    if clusters.len() > 1 && wanted.name.is_none() {
+    if clusters.len() > 1 && selector.name.is_none() {
         return Err(FetchError::Several {
             clusters: clusters.join(", "),
         });
     }
-    let Some(backup) = found.iter().rev().find(|backup| wanted.is(backup)) else {
-        let tell = |backup: &BackupManifest| {
+    let Some(backup) = backups.iter().rev().find(|backup| selector.matches(backup)) else {
+        let describe = |backup: &BackupManifest| {
             let BackupManifest {
                 name,
                 snapshot_index,
@@ -126,13 +127,13 @@ pub async fn find(source: &Destination, wanted: &Wanted) -> Result<BackupManifes
             } = backup;
             format!("{name} (log index {snapshot_index} to {last_index})")
         };
-        let there: Vec<_> = found.iter().map(tell).collect();
-        let there = if there.is_empty() {
+        let available: Vec<_> = backups.iter().map(describe).collect();
+        let available = if available.is_empty() {
             "none".to_owned()
         } else {
-            there.join(", ")
+            available.join(", ")
         };
-        return Err(FetchError::NotFound { there });
+        return Err(FetchError::NotFound { there: available });
     };
     if backup.format > BackupManifest::FORMAT {
         return Err(FetchError::Format {
@@ -148,9 +149,11 @@ pub async fn find(source: &Destination, wanted: &Wanted) -> Result<BackupManifes
 ///
 /// # Errors
 /// If a file is missing or damaged.
-pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<Fetched, FetchError> {
+pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<FetchedBackup, FetchError> {
     for file in &backup.files {
-        let found = source.get_file(&backup.place(&file.name), &to.join(&file.name)).await?;
+        let found = source
+            .get_file(&backup.file_path(&file.name), &to.join(&file.name))
+            .await?;
         if found != file.sha256 {
             return Err(FetchError::Damaged {
                 name: file.name.clone(),
@@ -159,12 +162,12 @@ pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> R
             });
         }
     }
-    let folder = to.join(SNAPSHOT);
-    let snapshot = folder.exists().then(|| SnapshotDir::load(&folder)).transpose()?;
-    Ok(Fetched {
+    let dir = to.join(SNAPSHOT_DIR);
+    let snapshot = dir.exists().then(|| SnapshotDir::load(&dir)).transpose()?;
+    Ok(FetchedBackup {
         manifest: backup,
         snapshot,
-        log: to.join(LOG),
+        log: to.join(LOG_FILE),
     })
 }
 
@@ -173,22 +176,24 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_backup_of_a_newer_program_is_refused_and_no_older_one_taken_in_its_place() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let place = Destination::Folder(folder.path().to_owned());
+    async fn newer_format_fails_without_fallback_to_older_backup() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let destination = Destination::Folder(dir.path().to_owned());
         for (name, format, last_index) in [("older", 1, 7), ("newer", BackupManifest::FORMAT + 1, 9)] {
             let backup = serde_json::json!({
                 "format": format, "clusterId": "cluster", "name": name, "takenAt": "2026-01-01T00:00:00Z",
                 "nodeId": "1", "version": "9.8.7", "snapshotIndex": 1, "lastIndex": last_index, "files": [],
                 "what only a newer program knows": true
             });
-            let at = format!("cluster/{name}/{}", manifest::FILE);
-            place
+            let at = format!("cluster/{name}/{}", manifest::FILE_NAME);
+            destination
                 .put(&at, backup.to_string().as_bytes())
                 .await
                 .expect("it is stored");
         }
-        let refused = find(&place, &Wanted::default()).await.expect_err("it is refused");
+        let refused = find(&destination, &BackupSelector::default())
+            .await
+            .expect_err("it is refused");
         let refused = refused.to_string();
         assert!(refused.contains("the backup newer has format 2"), "{refused}");
         assert!(refused.contains("use the version that made it, 9.8.7"), "{refused}");

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::destination::{Destination, DestinationError};
 
 /// Name of the file.
-pub(super) const FILE: &str = "backup.json";
+pub(super) const FILE_NAME: &str = "backup.json";
 
 /// A backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,13 +51,13 @@ impl BackupManifest {
     pub const FORMAT: u32 = 1;
 
     /// Where the file `name` of this backup is.
-    pub(super) fn place(&self, name: &str) -> String {
+    pub(super) fn file_path(&self, name: &str) -> String {
         format!("{}/{}/{name}", self.cluster_id, self.name)
     }
 
     /// True if it is the backup `name` of `cluster`, and all of its files are in it. What a stranger wrote there could name
     /// files elsewhere.
-    fn is_at(&self, cluster: &str, name: &str) -> bool {
+    fn matches_location(&self, cluster: &str, name: &str) -> bool {
         let is_plain = |part: &str| !part.is_empty() && part != "." && part != ".." && !part.contains('\\');
         let is_inside = |file: &FileRecord| file.name.split('/').all(is_plain);
         self.cluster_id.as_str() == cluster && self.name == name && is_plain(name) && self.files.iter().all(is_inside)
@@ -68,7 +68,7 @@ impl BackupManifest {
     }
 
     /// As admins see it.
-    pub(super) fn view(&self) -> BackupView {
+    pub(super) fn to_view(&self) -> BackupView {
         BackupView {
             name: self.name.clone(),
             cluster_id: self.cluster_id.clone(),
@@ -81,7 +81,7 @@ impl BackupManifest {
 }
 
 /// Name of a backup: sorts by time, and says how far it goes.
-pub(super) fn name_of(taken_at: Timestamp, last_index: u64) -> String {
+pub(super) fn backup_name(taken_at: Timestamp, last_index: u64) -> String {
     let time: String = taken_at
         .to_string()
         .chars()
@@ -98,26 +98,26 @@ pub(super) async fn list(
 ) -> Result<Vec<BackupManifest>, DestinationError> {
     let clusters = match cluster {
         Some(cluster) => vec![cluster.to_string()],
-        None => destination.folders("").await?,
+        None => destination.list_dirs("").await?,
     };
-    let mut found = Vec::new();
+    let mut backups = Vec::new();
     for cluster in clusters {
-        for name in destination.folders(&cluster).await? {
-            let place = format!("{cluster}/{name}/{FILE}");
+        for name in destination.list_dirs(&cluster).await? {
+            let place = format!("{cluster}/{name}/{FILE_NAME}");
             let Some(bytes) = destination.get(&place).await? else {
                 continue;
             };
             match serde_json::from_slice::<BackupManifest>(&bytes) {
-                Ok(backup) if backup.is_at(&cluster, &name) => found.push(backup),
+                Ok(backup) if backup.matches_location(&cluster, &name) => backups.push(backup),
                 Ok(_) => tracing::warn!(place, "skipping a backup whose manifest does not match its location"),
                 Err(error) => tracing::warn!(place, %error, "skipping a damaged backup"),
             }
         }
     }
-    found.sort_by(|one, other| {
+    backups.sort_by(|one, other| {
         (one.last_index, one.taken_at, &one.name).cmp(&(other.last_index, other.taken_at, &other.name))
     });
-    Ok(found)
+    Ok(backups)
 }
 
 #[cfg(test)]
@@ -125,14 +125,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_sort_by_time_and_say_how_far_the_backup_goes() {
-        let name = |millis, index| name_of(Timestamp::from_millis(millis), index);
+    fn names_sort_by_time_and_include_last_index() {
+        let name = |millis, index| backup_name(Timestamp::from_millis(millis), index);
         assert_eq!(name(0, 7), "19700101T000000000Z-7");
         assert!(name(1_000, 7) < name(2_000, 6));
     }
 
     #[test]
-    fn a_backup_that_names_files_elsewhere_is_none() {
+    fn manifest_with_path_outside_backup_is_rejected() {
         let backup = |name: &str, file: &str| BackupManifest {
             format: 1,
             cluster_id: ClusterId::parse("cluster").expect("an id"),
@@ -148,7 +148,7 @@ mod tests {
                 sha256: String::new(),
             }],
         };
-        assert!(backup("name", "snapshot/files/CURRENT").is_at("cluster", "name"));
+        assert!(backup("name", "snapshot/files/CURRENT").matches_location("cluster", "name"));
         for (name, file) in [
             ("other", "log"),
             ("../name", "log"),
@@ -156,8 +156,8 @@ mod tests {
             ("name", "/etc/passwd"),
             ("name", "snapshot/../../log"),
         ] {
-            assert!(!backup(name, file).is_at("cluster", "name"), "{name} {file}");
+            assert!(!backup(name, file).matches_location("cluster", "name"), "{name} {file}");
         }
-        assert!(!backup("name", "log").is_at("another", "name"));
+        assert!(!backup("name", "log").matches_location("another", "name"));
     }
 }

@@ -13,7 +13,7 @@ use confman_store::{AuditPosition, ReadError, StateReader};
 use parking_lot::Mutex;
 
 /// What ends the JSON of an event, and the event.
-const END: &[u8] = b"}\n\n";
+const FRAME_END: &[u8] = b"}\n\n";
 
 /// A change, written once for everybody.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl Change {
     ///
     /// # Panics
     /// Never: a change serialises to memory.
-    pub fn of(event: &AuditEvent) -> Self {
+    pub fn from_event(event: &AuditEvent) -> Self {
         let (at, view) = (position(event), ChangeView::of(event));
         let kind = ChangeKind::of(event.action);
         let mut frame = format!("id: {}.{}\nevent: {kind}\ndata: ", at.index, at.seq).into_bytes();
@@ -77,9 +77,9 @@ impl Change {
 
     /// The event with who did it.
     pub fn frame_with_actor(&self) -> Bytes {
-        let head = self.frame.strip_suffix(END).unwrap_or(&self.frame);
+        let head = self.frame.strip_suffix(FRAME_END).unwrap_or(&self.frame);
         let actor = serde_json::Value::from(self.actor.to_string()).to_string();
-        [head, b",\"actor\":", actor.as_bytes(), END].concat().into()
+        [head, b",\"actor\":", actor.as_bytes(), FRAME_END].concat().into()
     }
 
     /// The event with the value that went live, where there is one, and it is neither sensitive nor too large. All who send it at the same
@@ -93,7 +93,7 @@ impl Change {
             return Ok(Bytes::from_owner(bytes));
         }
         let version = state.version(&self.namespace, key, number)?;
-        let Some(frame) = version.and_then(|version| self.written_with(&version)) else {
+        let Some(frame) = version.and_then(|version| self.encode_with_value(&version)) else {
             return Ok(self.frame());
         };
         let bytes: Arc<[u8]> = frame.into();
@@ -101,12 +101,12 @@ impl Change {
         Ok(Bytes::from_owner(bytes))
     }
 
-    fn written_with(&self, version: &Version) -> Option<Vec<u8>> {
+    fn encode_with_value(&self, version: &Version) -> Option<Vec<u8>> {
         let value = version.value.as_ref()?;
         if version.is_sensitive || value.is_sealed() || value.canonical_bytes().len() > limits::WATCH_VALUE.value {
             return None;
         }
-        let head = self.frame.strip_suffix(END)?;
+        let head = self.frame.strip_suffix(FRAME_END)?;
         let value_type = serde_json::to_string(&value.value_type()).ok()?;
         let text = value.to_json_text();
         Some(
@@ -116,7 +116,7 @@ impl Change {
                 value_type.as_bytes(),
                 b",\"value\":",
                 text.as_bytes(),
-                END,
+                FRAME_END,
             ]
             .concat(),
         )
@@ -133,7 +133,7 @@ pub(super) fn position(event: &AuditEvent) -> AuditPosition {
 
 /// A set of kinds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Kinds {
+pub struct ChangeKinds {
     /// Values.
     pub values: bool,
     /// Workflow.
@@ -142,7 +142,7 @@ pub struct Kinds {
     pub governance: bool,
 }
 
-impl Kinds {
+impl ChangeKinds {
     /// Nothing.
     pub const NONE: Self = Self {
         values: false,
@@ -185,7 +185,7 @@ impl Kinds {
 
 /// Which keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Keys {
+pub enum KeySelector {
     /// Every key, and what is about none.
     All,
     /// This one.
@@ -198,27 +198,27 @@ pub enum Keys {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filter {
     /// About what.
-    pub kinds: Kinds,
+    pub kinds: ChangeKinds,
     /// To which keys.
-    pub keys: Keys,
+    pub keys: KeySelector,
 }
 
 impl Filter {
     /// True if `change` is one of them, or ends a change set that may have had some.
     pub fn wants(&self, change: &Change) -> bool {
-        let ends_set = change.end_of_set.is_some() && self.kinds.values && matches!(self.keys, Keys::Prefix(_));
+        let ends_set = change.end_of_set.is_some() && self.kinds.values && matches!(self.keys, KeySelector::Prefix(_));
         ends_set || self.matches(change)
     }
 
     /// True if `change` is one of them.
     pub fn matches(&self, change: &Change) -> bool {
         let key = change.key.as_ref();
-        let of_key = match &self.keys {
-            Keys::All => true,
-            Keys::One(wanted) => key == Some(wanted),
-            Keys::Prefix(prefix) => key.is_some_and(|key| key.as_str().starts_with(prefix)),
+        let key_matches = match &self.keys {
+            KeySelector::All => true,
+            KeySelector::One(wanted) => key == Some(wanted),
+            KeySelector::Prefix(prefix) => key.is_some_and(|key| key.as_str().starts_with(prefix)),
         };
-        of_key && self.kinds.contains(change.kind)
+        key_matches && self.kinds.contains(change.kind)
     }
 }
 
@@ -233,24 +233,24 @@ mod tests {
     use crate::tasks::watch::table::tests::event;
 
     #[test]
-    fn a_list_of_kinds_is_a_set() {
-        assert_eq!(Kinds::parse("values"), Some(Kinds::VALUES));
-        let two = Kinds::parse("governance,values,values");
+    fn kinds_parse_from_comma_separated_list() {
+        assert_eq!(ChangeKinds::parse("values"), Some(ChangeKinds::VALUES));
+        let two = ChangeKinds::parse("governance,values,values");
         assert_eq!(
             two,
-            Some(Kinds {
+            Some(ChangeKinds {
                 governance: true,
-                ..Kinds::VALUES
+                ..ChangeKinds::VALUES
             })
         );
         for bad in ["", "values,", "all", "Values", "values, workflow"] {
-            assert_eq!(Kinds::parse(bad), None, "{bad:?}");
+            assert_eq!(ChangeKinds::parse(bad), None, "{bad:?}");
         }
     }
 
     #[test]
-    fn a_frame_is_one_event_with_one_line_of_json() {
-        let change = Change::of(&event(7, 1, "/apps", Some("colour")));
+    fn frame_is_one_event_with_single_line_json() {
+        let change = Change::from_event(&event(7, 1, "/apps", Some("colour")));
         let text = String::from_utf8(change.frame().to_vec()).expect("text");
         let data = text
             .strip_prefix("id: 7.1\nevent: values\ndata: ")
@@ -260,13 +260,13 @@ mod tests {
         assert_eq!(view["version"], 3);
         assert!(text.ends_with("}\n\n") && text.lines().count() == 4, "{text:?}");
         assert_eq!(view["actor"], serde_json::Value::Null);
-        let told = String::from_utf8(change.frame_with_actor().to_vec()).expect("text");
-        assert!(told.ends_with(",\"actor\":\"user:bob\"}\n\n"), "{told:?}");
+        let with_actor = String::from_utf8(change.frame_with_actor().to_vec()).expect("text");
+        assert!(with_actor.ends_with(",\"actor\":\"user:bob\"}\n\n"), "{with_actor:?}");
     }
 
     #[test]
-    fn a_value_is_added_to_the_frame_unless_it_is_sensitive_or_too_large() {
-        let change = Change::of(&event(7, 0, "/apps", Some("colour")));
+    fn frame_includes_value_unless_sensitive_or_too_large() {
+        let change = Change::from_event(&event(7, 0, "/apps", Some("colour")));
         let version = |text: &str| {
             let value = ConfigValue::from_text(text).expect("small enough");
             Version {
@@ -276,7 +276,7 @@ mod tests {
             }
         };
         let frame = change
-            .written_with(&version("two\nlines \u{2028}"))
+            .encode_with_value(&version("two\nlines \u{2028}"))
             .expect("it is small");
         let text = String::from_utf8(frame).expect("text");
         let data = text
@@ -290,12 +290,12 @@ mod tests {
             (&json!("string"), &json!("two\nlines \u{2028}"))
         );
         let large = "x".repeat(limits::WATCH_VALUE.value + 1);
-        assert_eq!(change.written_with(&version(&large)), None);
+        assert_eq!(change.encode_with_value(&version(&large)), None);
         let sensitive = Version {
             is_sensitive: true,
             ..version("secret")
         };
-        assert_eq!(change.written_with(&sensitive), None);
+        assert_eq!(change.encode_with_value(&sensitive), None);
         let sealed = |value: ConfigValue| value.with_envelope(vec![7; 40], "first", Digest::of(b"x"));
         let sealed = Version {
             value: version("secret")
@@ -303,6 +303,6 @@ mod tests {
                 .map(|value| sealed(value).expect("an envelope of 40 bytes")),
             ..version("secret")
         };
-        assert_eq!(change.written_with(&sealed), None);
+        assert_eq!(change.encode_with_value(&sealed), None);
     }
 }

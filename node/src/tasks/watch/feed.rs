@@ -15,40 +15,40 @@ use tokio_util::sync::CancellationToken;
 
 use super::change::{Change, Filter, position};
 use super::history;
-use super::places::{Place, Places, Refused, WatchLimits};
-use super::start::{Start, end_of};
-use super::table::{Interest, Next, Sizes, Table};
+use super::permits::{WatchLimitExceeded, WatchLimits, WatchPermit, WatchPermits};
+use super::start::{WatchStart, end_of_entry};
+use super::table::{BufferSizes, NextChange, SubscriptionTable, WatchScope};
 
 /// What is remembered: under 10 MiB of changes, and half a kilobyte for each interest.
-const SIZES: Sizes = Sizes {
+const BUFFER_SIZES: BufferSizes = BufferSizes {
     recent: 4_096,
-    waiting: 32,
+    per_scope: 32,
 };
 /// Changes that are read and published at once.
-const BATCH: usize = 256;
+const BATCH_SIZE: usize = 256;
 /// Rows that one look into the state for one slow watcher reads.
-const SCAN_ROWS: usize = 256;
+const MAX_SCAN_ROWS: usize = 256;
 /// Changes that it keeps of them: a watcher that takes nothing keeps that many.
-const SCAN_KEEP: usize = 16;
+const MAX_SCAN_CHANGES: usize = 16;
 /// Looks into the state at once, for all slow watchers together: they must not take the disk from everybody else.
-const SCANS: usize = 4;
+const MAX_CONCURRENT_SCANS: usize = 4;
 
 /// What has changed, for everybody who watches. Cheap to clone.
 #[derive(Clone)]
 pub struct Feed {
-    shared: Arc<Shared>,
+    inner: Arc<Inner>,
     limits: WatchLimits,
 }
 
-struct Shared {
+struct Inner {
     state: StateReader,
-    table: Mutex<Table>,
-    places: Places,
+    table: Mutex<SubscriptionTable>,
+    permits: WatchPermits,
     scans: Semaphore,
 }
 
 /// What a look into the state found.
-pub(super) struct Scanned {
+pub(super) struct ScanResult {
     /// The next changes, some of them if there are many.
     pub(super) changes: VecDeque<Arc<Change>>,
     /// Everything wanted up to here is among them.
@@ -59,17 +59,17 @@ impl Feed {
     /// A feed of `state`, and the task that fills it until `stop`.
     pub fn new(state: StateReader, stop: CancellationToken) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let applied = state.applied().map_or(0, |position| position.index);
-        let shared = Shared {
-            table: Mutex::new(Table::new(SIZES, end_of(applied))),
+        let inner = Inner {
+            table: Mutex::new(SubscriptionTable::new(BUFFER_SIZES, end_of_entry(applied))),
             state,
-            places: Places::default(),
-            scans: Semaphore::new(SCANS),
+            permits: WatchPermits::default(),
+            scans: Semaphore::new(MAX_CONCURRENT_SCANS),
         };
         let feed = Self {
-            shared: Arc::new(shared),
+            inner: Arc::new(inner),
             limits: WatchLimits::default(),
         };
-        (feed.clone(), feed.fill(stop))
+        (feed.clone(), feed.run(stop))
     }
 
     /// With other limits than the default ones.
@@ -84,82 +84,83 @@ impl Feed {
     }
 
     /// A place to watch from, for `principal`.
-    pub fn take_place(&self, principal: &Principal) -> Result<Place, Refused> {
-        self.shared.places.take(principal, self.limits)
+    pub fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
+        self.inner.permits.try_acquire(principal, self.limits)
     }
 
     /// How many watch.
     pub fn watchers(&self) -> usize {
-        self.shared.places.taken()
+        self.inner.permits.in_use()
     }
 
     /// Looks up where a watch begins; none asks for now.
-    pub async fn start(&self, asked: Option<AuditPosition>) -> Result<Start, ReadError> {
-        self.look(move |state| state.read(|view| Start::find(view, asked)))
+    pub async fn start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
+        self.read_blocking(move |state| state.read(|view| WatchStart::find(view, requested)))
             .await
     }
 
     /// The state that the changes are of.
     pub fn state(&self) -> &StateReader {
-        &self.shared.state
+        &self.inner.state
     }
 
-    pub(super) fn join(&self, interest: &Interest) -> watch::Receiver<()> {
-        self.shared.table.lock().join(interest)
+    pub(super) fn subscribe(&self, scope: &WatchScope) -> watch::Receiver<()> {
+        self.inner.table.lock().subscribe(scope)
     }
 
-    pub(super) fn leave(&self, interest: &Interest) {
-        self.shared.table.lock().leave(interest);
+    pub(super) fn unsubscribe(&self, scope: &WatchScope) {
+        self.inner.table.lock().unsubscribe(scope);
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        self.shared.table.lock().is_closed()
+        self.inner.table.lock().is_closed()
     }
 
-    pub(super) fn next(&self, interest: &Interest, position: AuditPosition) -> Next {
-        self.shared.table.lock().next(interest, position)
+    pub(super) fn next(&self, scope: &WatchScope, position: AuditPosition) -> NextChange {
+        self.inner.table.lock().next(scope, position)
     }
 
-    pub(super) fn quiet_until(&self, interest: &Interest, position: AuditPosition) -> AuditPosition {
-        self.shared.table.lock().quiet_until(interest, position)
+    pub(super) fn caught_up_position(&self, scope: &WatchScope, position: AuditPosition) -> AuditPosition {
+        self.inner.table.lock().caught_up_position(scope, position)
     }
 
     /// The changes behind `after` by a look into the state.
     pub(super) async fn scan(
         &self,
-        interest: Interest,
+        scope: WatchScope,
         filter: Filter,
         after: AuditPosition,
-    ) -> Result<Scanned, ReadError> {
-        self.look(move |state| scan(state, &interest, &filter, after)).await
+    ) -> Result<ScanResult, ReadError> {
+        self.read_blocking(move |state| scan(state, &scope, &filter, after))
+            .await
     }
 
     /// Reads the state on a thread of its own, a few at a time.
-    async fn look<T: Send + 'static>(
+    async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&StateReader) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ReadError> {
         // It is never closed.
-        let _turn = self.shared.scans.acquire().await;
-        let state = self.shared.state.clone();
-        let looked = tokio::task::spawn_blocking(move || read(&state)).await;
-        match looked {
-            Ok(looked) => looked,
-            Err(failed) if failed.is_panic() => std::panic::resume_unwind(failed.into_panic()),
+        let _permit = self.inner.scans.acquire().await;
+        let state = self.inner.state.clone();
+        let result = tokio::task::spawn_blocking(move || read(&state)).await;
+        match result {
+            Ok(result) => result,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
             // The process is stopping.
             Err(_) => std::future::pending().await,
         }
     }
 
-    async fn fill(self, stop: CancellationToken) {
-        let mut applied = self.shared.state.watch_applied();
+    async fn run(self, stop: CancellationToken) {
+        let mut applied = self.inner.state.watch_applied();
         let reason = loop {
             let target = applied.borrow_and_update().map_or(0, |position| position.index);
-            let filled = tokio::select! {
-                filled = self.fill_up_to(end_of(target)) => filled,
+            let result = tokio::select! {
+                result = self.publish_up_to(end_of_entry(target)) => result,
                 () = stop.cancelled() => break ClosedReason::Stopping,
             };
-            if let Err(error) = filled {
+            if let Err(error) = result {
                 tracing::error!(error = with_causes(&error), "cannot read changes; closing all watches");
                 break ClosedReason::Failed;
             }
@@ -168,24 +169,24 @@ impl Feed {
                 () = stop.cancelled() => break ClosedReason::Stopping,
             }
         };
-        let everybody = self.shared.table.lock().close(reason);
-        wake(everybody);
+        let notifiers = self.inner.table.lock().close(reason);
+        notify_all(notifiers);
     }
 
-    async fn fill_up_to(&self, target: AuditPosition) -> Result<(), ReadError> {
+    async fn publish_up_to(&self, target: AuditPosition) -> Result<(), ReadError> {
         loop {
             let from = {
-                let mut table = self.shared.table.lock();
+                let mut table = self.inner.table.lock();
                 if table.is_idle() {
                     table.publish(&[], target);
                     return Ok(());
                 }
                 table.head()
             };
-            let state = self.shared.state.clone();
+            let state = self.inner.state.clone();
             let read = tokio::task::spawn_blocking(move || {
                 let new = (Bound::Excluded(from), Bound::Included(target));
-                state.read(|view| history::events(view, &NamespacePath::root(), new, BATCH))
+                state.read(|view| history::events(view, &NamespacePath::root(), new, BATCH_SIZE))
             });
             let page = match read.await {
                 Ok(page) => page?,
@@ -193,8 +194,8 @@ impl Feed {
                 Err(_) => return Ok(()),
             };
             let head = page.next.unwrap_or(target);
-            let woken = self.shared.table.lock().publish(&page.items, head);
-            wake(woken);
+            let notifiers = self.inner.table.lock().publish(&page.items, head);
+            notify_all(notifiers);
             if page.next.is_none() {
                 return Ok(());
             }
@@ -202,33 +203,38 @@ impl Feed {
     }
 }
 
-fn wake(watchers: impl IntoIterator<Item = watch::Sender<()>>) {
+fn notify_all(watchers: impl IntoIterator<Item = watch::Sender<()>>) {
     for group in watchers {
         group.send_replace(());
     }
 }
 
-fn scan(state: &StateReader, interest: &Interest, filter: &Filter, after: AuditPosition) -> Result<Scanned, ReadError> {
+fn scan(
+    state: &StateReader,
+    scope: &WatchScope,
+    filter: &Filter,
+    after: AuditPosition,
+) -> Result<ScanResult, ReadError> {
     state.read(|view| {
-        let applied = end_of(history::applied(view));
+        let applied = end_of_entry(history::applied_index(view));
         let missed = (Bound::Excluded(after), Bound::Included(applied));
-        let page = history::events(view, &interest.namespace, missed, SCAN_ROWS)?;
+        let page = history::events(view, &scope.namespace, missed, MAX_SCAN_ROWS)?;
         let mut until = page.next.unwrap_or(applied).max(after);
         let mut changes = VecDeque::new();
         for event in &page.items {
-            if changes.len() == SCAN_KEEP {
+            if changes.len() == MAX_SCAN_CHANGES {
                 break;
             }
-            if interest.covers(&event.resource.namespace) {
-                let change = Change::of(event);
+            if scope.covers(&event.resource.namespace) {
+                let change = Change::from_event(event);
                 if filter.wants(&change) {
                     changes.push_back(Arc::new(change));
                 }
             }
-            if changes.len() == SCAN_KEEP {
+            if changes.len() == MAX_SCAN_CHANGES {
                 until = position(event);
             }
         }
-        Ok(Scanned { changes, until })
+        Ok(ScanResult { changes, until })
     })
 }

@@ -24,6 +24,6 @@ pub(super) fn events(
 }
 
 /// Last applied log index.
-pub(super) fn applied(view: &SnapshotView<'_>) -> u64 {
+pub(super) fn applied_index(view: &SnapshotView<'_>) -> u64 {
     view.applied().map_or(0, |position| position.index)
 }

@@ -5,51 +5,51 @@ use futures::future::select_all;
 use tokio::sync::watch;
 
 use super::feed::Feed;
-use super::places::Place;
-use super::table::Interest;
+use super::permits::WatchPermit;
+use super::table::WatchScope;
 
 /// Listens to a namespace and all above it.
 pub struct Listener {
     feed: Feed,
-    interests: Vec<Interest>,
-    wakes: Vec<watch::Receiver<()>>,
-    _place: Place,
+    scopes: Vec<WatchScope>,
+    receivers: Vec<watch::Receiver<()>>,
+    _permit: WatchPermit,
 }
 
 impl Listener {
     /// Hears everything that happens from now on.
-    pub fn new(feed: Feed, place: Place, namespace: &NamespacePath) -> Self {
-        let interests: Vec<_> = namespace
+    pub fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
+        let scopes: Vec<_> = namespace
             .self_and_ancestors()
-            .map(|namespace| Interest {
+            .map(|namespace| WatchScope {
                 namespace,
                 recursive: false,
             })
             .collect();
-        let wakes = interests.iter().map(|interest| feed.join(interest)).collect();
+        let receivers = scopes.iter().map(|scope| feed.subscribe(scope)).collect();
         Self {
             feed,
-            interests,
-            wakes,
-            _place: place,
+            scopes,
+            receivers,
+            _permit: permit,
         }
     }
 
     /// Waits until something has happened, or perhaps has. False once nothing more comes.
-    pub async fn heard(&mut self) -> bool {
+    pub async fn changed(&mut self) -> bool {
         if self.feed.is_closed() {
             return false;
         }
-        let wakes = self.wakes.iter_mut().map(|wake| Box::pin(wake.changed()));
-        let (heard, ..) = select_all(wakes).await;
-        heard.is_ok() && !self.feed.is_closed()
+        let changes = self.receivers.iter_mut().map(|receiver| Box::pin(receiver.changed()));
+        let (result, ..) = select_all(changes).await;
+        result.is_ok() && !self.feed.is_closed()
     }
 }
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        for interest in &self.interests {
-            self.feed.leave(interest);
+        for scope in &self.scopes {
+            self.feed.unsubscribe(scope);
         }
     }
 }

@@ -6,14 +6,14 @@ use confman_store::AuditPosition;
 use proptest::prelude::*;
 
 use super::change::position;
-use super::start::end_of;
+use super::start::end_of_entry;
 use super::table::tests::event;
-use super::table::{Interest, Next, Sizes, Table};
+use super::table::{BufferSizes, NextChange, SubscriptionTable, WatchScope};
 
 const NAMESPACES: [&str; 5] = ["/", "/a", "/a/b", "/a-b", "/c"];
 
 #[derive(Clone, Debug)]
-enum Act {
+enum Action {
     /// A log entry with so many changes of a namespace.
     Apply(usize, u32),
     /// The feed hears of everything applied so far.
@@ -21,31 +21,31 @@ enum Act {
     /// A reader takes so many changes.
     Read(usize, usize),
     /// A reader's connection breaks, and it comes back.
-    Cut(usize),
+    Reconnect(usize),
     /// A reader stays away for a while.
-    Leave(usize),
+    Disconnect(usize),
 }
 
-fn acts() -> impl Strategy<Value = Vec<Act>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let act = prop_oneof![
-        4 => (0..NAMESPACES.len(), 0..4_u32).prop_map(|(namespace, count)| Act::Apply(namespace, count)),
-        3 => Just(Act::Publish),
-        4 => (0..6_usize, 0..6_usize).prop_map(|(reader, count)| Act::Read(reader, count)),
-        1 => (0..6_usize).prop_map(Act::Cut),
-        1 => (0..6_usize).prop_map(Act::Leave),
+        4 => (0..NAMESPACES.len(), 0..4_u32).prop_map(|(namespace, count)| Action::Apply(namespace, count)),
+        3 => Just(Action::Publish),
+        4 => (0..6_usize, 0..6_usize).prop_map(|(reader, count)| Action::Read(reader, count)),
+        1 => (0..6_usize).prop_map(Action::Reconnect),
+        1 => (0..6_usize).prop_map(Action::Disconnect),
     ];
     prop::collection::vec(act, 0..120)
 }
 
 struct Reader {
-    interest: Interest,
+    scope: WatchScope,
     position: AuditPosition,
-    is_here: bool,
-    told: Vec<AuditPosition>,
+    is_subscribed: bool,
+    received: Vec<AuditPosition>,
 }
 
 struct World {
-    table: Table,
+    table: SubscriptionTable,
     log: Vec<AuditEvent>,
     applied: u64,
     readers: Vec<Reader>,
@@ -53,7 +53,7 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        let interests = [
+        let scopes = [
             ("/", true),
             ("/a", true),
             ("/a", false),
@@ -61,31 +61,37 @@ impl World {
             ("/a-b", true),
             ("/", false),
         ];
-        let readers = interests.map(|(namespace, recursive)| Reader {
-            interest: Interest {
+        let readers = scopes.map(|(namespace, recursive)| Reader {
+            scope: WatchScope {
                 namespace: NamespacePath::parse(namespace).expect("a path"),
                 recursive,
             },
-            position: end_of(0),
-            is_here: false,
-            told: Vec::new(),
+            position: end_of_entry(0),
+            is_subscribed: false,
+            received: Vec::new(),
         });
         Self {
-            table: Table::new(Sizes { recent: 5, waiting: 3 }, end_of(0)),
+            table: SubscriptionTable::new(
+                BufferSizes {
+                    recent: 5,
+                    per_scope: 3,
+                },
+                end_of_entry(0),
+            ),
             log: Vec::new(),
             applied: 0,
             readers: readers.into(),
         }
     }
 
-    fn act(&mut self, act: &Act) {
-        match *act {
-            Act::Apply(namespace, count) => {
+    fn apply(&mut self, action: &Action) {
+        match *action {
+            Action::Apply(namespace, count) => {
                 self.applied += 1;
                 let changes = (0..count).map(|seq| event(self.applied, seq, NAMESPACES[namespace], Some("key")));
                 self.log.extend(changes);
             }
-            Act::Publish => {
+            Action::Publish => {
                 let head = self.table.head();
                 let new: Vec<_> = self
                     .log
@@ -93,52 +99,52 @@ impl World {
                     .filter(|event| position(event) > head)
                     .cloned()
                     .collect();
-                self.table.publish(&new, end_of(self.applied));
+                self.table.publish(&new, end_of_entry(self.applied));
             }
-            Act::Read(reader, count) => self.read(reader, count),
-            Act::Cut(reader) => {
-                self.leave(reader);
-                self.join(reader);
+            Action::Read(reader, count) => self.read(reader, count),
+            Action::Reconnect(reader) => {
+                self.unsubscribe(reader);
+                self.subscribe(reader);
             }
-            Act::Leave(reader) => self.leave(reader),
+            Action::Disconnect(reader) => self.unsubscribe(reader),
         }
     }
 
-    fn join(&mut self, reader: usize) {
+    fn subscribe(&mut self, reader: usize) {
         let reader = &mut self.readers[reader];
-        if !reader.is_here {
-            self.table.join(&reader.interest);
-            reader.is_here = true;
+        if !reader.is_subscribed {
+            self.table.subscribe(&reader.scope);
+            reader.is_subscribed = true;
         }
     }
 
-    fn leave(&mut self, reader: usize) {
+    fn unsubscribe(&mut self, reader: usize) {
         let reader = &mut self.readers[reader];
-        if reader.is_here {
-            self.table.leave(&reader.interest);
-            reader.is_here = false;
+        if reader.is_subscribed {
+            self.table.unsubscribe(&reader.scope);
+            reader.is_subscribed = false;
         }
     }
 
     fn read(&mut self, reader: usize, count: usize) {
-        self.join(reader);
+        self.subscribe(reader);
         let (table, log, applied) = (&self.table, &self.log, self.applied);
         let reader = &mut self.readers[reader];
         for _ in 0..count {
-            match table.next(&reader.interest, reader.position) {
-                Next::Change(change) => {
+            match table.next(&reader.scope, reader.position) {
+                NextChange::Change(change) => {
                     reader.position = change.at;
-                    reader.told.push(change.at);
+                    reader.received.push(change.at);
                 }
-                Next::Behind => {
+                NextChange::Lagged => {
                     // One change from the state, or else everything is known up to what is applied.
                     let mut missed = log.iter().filter(|event| position(event) > reader.position);
-                    let next = missed.find(|event| reader.interest.covers(&event.resource.namespace));
-                    reader.position = next.map_or(end_of(applied).max(reader.position), position);
-                    reader.told.extend(next.map(position));
+                    let next = missed.find(|event| reader.scope.covers(&event.resource.namespace));
+                    reader.position = next.map_or(end_of_entry(applied).max(reader.position), position);
+                    reader.received.extend(next.map(position));
                 }
-                Next::Nothing => return,
-                Next::Closed(reason) => unreachable!("nobody closed it: {reason:?}"),
+                NextChange::Pending => return,
+                NextChange::Closed(reason) => unreachable!("nobody closed it: {reason:?}"),
             }
         }
     }
@@ -146,18 +152,18 @@ impl World {
 
 proptest! {
     #[test]
-    fn every_reader_sees_each_change_of_its_interest_once_and_in_order(acts in acts()) {
+    fn readers_see_each_change_once_in_order(acts in actions()) {
         let mut world = World::new();
         for act in &acts {
-            world.act(act);
+            world.apply(act);
         }
-        world.act(&Act::Publish);
+        world.apply(&Action::Publish);
         for reader in 0..world.readers.len() {
             world.read(reader, usize::MAX);
             let reader = &world.readers[reader];
-            let all = world.log.iter().filter(|event| reader.interest.covers(&event.resource.namespace));
+            let all = world.log.iter().filter(|event| reader.scope.covers(&event.resource.namespace));
             let all: Vec<_> = all.map(position).collect();
-            prop_assert_eq!(&reader.told, &all, "{:?}", reader.interest);
+            prop_assert_eq!(&reader.received, &all, "{:?}", reader.scope);
         }
     }
 }

@@ -17,7 +17,7 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
         return None;
     }
     match text.split_once('.') {
-        None => Some(end_of(text.parse().ok()?)),
+        None => Some(end_of_entry(text.parse().ok()?)),
         Some((index, seq)) => Some(AuditPosition {
             index: index.parse().ok()?,
             seq: seq.parse().ok()?,
@@ -27,7 +27,7 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
 
 /// Where a watch begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Start {
+pub enum WatchStart {
     /// After this position.
     After(AuditPosition),
     /// After this log index, with a reset: something may have been missed.
@@ -36,7 +36,7 @@ pub enum Start {
 
 /// What the log has to say about a position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Known {
+struct PositionInfo {
     /// Last applied index.
     applied: u64,
     /// The position names a change.
@@ -47,12 +47,12 @@ struct Known {
     oldest_kept: Option<AuditPosition>,
 }
 
-impl Start {
+impl WatchStart {
     /// Looks `asked` up; none asks for everything from now on.
-    pub fn find(view: &SnapshotView<'_>, asked: Option<AuditPosition>) -> Result<Self, ReadError> {
-        let applied = history::applied(view);
-        let Some(asked) = asked else {
-            return Ok(Self::After(end_of(applied)));
+    pub fn find(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
+        let applied = history::applied_index(view);
+        let Some(requested) = requested else {
+            return Ok(Self::After(end_of_entry(applied)));
         };
         let root = NamespacePath::root();
         let first = |from, to| {
@@ -60,30 +60,30 @@ impl Start {
             page.map(|page| page.items.into_iter().next())
         };
         let cluster = view.cluster()?;
-        let known = Known {
+        let info = PositionInfo {
             applied,
-            lost: cluster.is_some_and(|cluster| cluster.has_lost(asked.index)),
-            exists: first(Bound::Included(asked), Bound::Included(asked))?.is_some(),
+            lost: cluster.is_some_and(|cluster| cluster.has_lost(requested.index)),
+            exists: first(Bound::Included(requested), Bound::Included(requested))?.is_some(),
             oldest_kept: first(Bound::Unbounded, Bound::Unbounded)?
                 .filter(|oldest| oldest.previous_hash != Digest::ZERO)
                 .map(|oldest| change::position(&oldest)),
         };
-        Ok(Self::decide(asked, known))
+        Ok(Self::decide(requested, info))
     }
 
-    fn decide(asked: AuditPosition, known: Known) -> Self {
-        let reset = |reason| Self::Reset(reason, known.applied);
-        let names_a_change = asked.seq != u32::MAX;
-        if asked.index > known.applied {
+    fn decide(requested: AuditPosition, info: PositionInfo) -> Self {
+        let reset = |reason| Self::Reset(reason, info.applied);
+        let names_a_change = requested.seq != u32::MAX;
+        if requested.index > info.applied {
             reset(ResetReason::AheadOfLog)
-        } else if known.lost {
+        } else if info.lost {
             reset(ResetReason::Recovered)
-        } else if !known.exists && known.oldest_kept.is_some_and(|oldest| asked < oldest) {
+        } else if !info.exists && info.oldest_kept.is_some_and(|oldest| requested < oldest) {
             reset(ResetReason::TooOld)
-        } else if names_a_change && !known.exists {
+        } else if names_a_change && !info.exists {
             reset(ResetReason::Unknown)
         } else {
-            Self::After(asked)
+            Self::After(requested)
         }
     }
 
@@ -91,13 +91,13 @@ impl Start {
     pub fn position(self) -> AuditPosition {
         match self {
             Self::After(position) => position,
-            Self::Reset(_, index) => end_of(index),
+            Self::Reset(_, index) => end_of_entry(index),
         }
     }
 }
 
 /// The end of a log entry.
-pub(super) fn end_of(index: u64) -> AuditPosition {
+pub(super) fn end_of_entry(index: u64) -> AuditPosition {
     AuditPosition { index, seq: u32::MAX }
 }
 
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_are_an_index_or_the_id_of_a_change() {
+    fn position_parses_index_or_change_id() {
         assert_eq!(parse_position("0"), Some(at(0, u32::MAX)));
         assert_eq!(parse_position("17"), Some(at(17, u32::MAX)));
         assert_eq!(parse_position("17.2"), Some(at(17, 2)));
@@ -133,36 +133,40 @@ mod tests {
     }
 
     #[test]
-    fn a_position_that_says_nothing_here_is_a_reset_with_the_reason() {
-        let whole = Known {
+    fn unresumable_position_resets_with_reason() {
+        let whole = PositionInfo {
             applied: 20,
             exists: false,
             lost: false,
             oldest_kept: None,
         };
-        let pruned = Known {
+        let pruned = PositionInfo {
             oldest_kept: Some(at(5, 0)),
             ..whole
         };
-        let lost = Known { lost: true, ..whole };
-        let found = |known| Known { exists: true, ..known };
+        let lost = PositionInfo { lost: true, ..whole };
+        let found = |known| PositionInfo { exists: true, ..known };
         let cases = [
-            (at(0, u32::MAX), whole, Start::After(at(0, u32::MAX))),
-            (at(20, u32::MAX), whole, Start::After(at(20, u32::MAX))),
-            (at(21, u32::MAX), whole, Start::Reset(ResetReason::AheadOfLog, 20)),
-            (at(21, 0), whole, Start::Reset(ResetReason::AheadOfLog, 20)),
-            (at(7, 0), whole, Start::Reset(ResetReason::Unknown, 20)),
-            (at(7, u32::MAX), lost, Start::Reset(ResetReason::Recovered, 20)),
-            (at(7, 1), lost, Start::Reset(ResetReason::Recovered, 20)),
-            (at(21, 1), lost, Start::Reset(ResetReason::AheadOfLog, 20)),
-            (at(7, 0), found(whole), Start::After(at(7, 0))),
-            (at(4, u32::MAX), pruned, Start::Reset(ResetReason::TooOld, 20)),
-            (at(4, 1), pruned, Start::Reset(ResetReason::TooOld, 20)),
-            (at(5, 0), found(pruned), Start::After(at(5, 0))),
-            (at(5, u32::MAX), pruned, Start::After(at(5, u32::MAX))),
+            (at(0, u32::MAX), whole, WatchStart::After(at(0, u32::MAX))),
+            (at(20, u32::MAX), whole, WatchStart::After(at(20, u32::MAX))),
+            (at(21, u32::MAX), whole, WatchStart::Reset(ResetReason::AheadOfLog, 20)),
+            (at(21, 0), whole, WatchStart::Reset(ResetReason::AheadOfLog, 20)),
+            (at(7, 0), whole, WatchStart::Reset(ResetReason::Unknown, 20)),
+            (at(7, u32::MAX), lost, WatchStart::Reset(ResetReason::Recovered, 20)),
+            (at(7, 1), lost, WatchStart::Reset(ResetReason::Recovered, 20)),
+            (at(21, 1), lost, WatchStart::Reset(ResetReason::AheadOfLog, 20)),
+            (at(7, 0), found(whole), WatchStart::After(at(7, 0))),
+            (at(4, u32::MAX), pruned, WatchStart::Reset(ResetReason::TooOld, 20)),
+            (at(4, 1), pruned, WatchStart::Reset(ResetReason::TooOld, 20)),
+            (at(5, 0), found(pruned), WatchStart::After(at(5, 0))),
+            (at(5, u32::MAX), pruned, WatchStart::After(at(5, u32::MAX))),
         ];
-        for (asked, known, expected) in cases {
-            assert_eq!(Start::decide(asked, known), expected, "{asked:?} {known:?}");
+        for (requested, known, expected) in cases {
+            assert_eq!(
+                WatchStart::decide(requested, known),
+                expected,
+                "{requested:?} {known:?}"
+            );
         }
     }
 }

@@ -13,14 +13,14 @@ use super::change::Change;
 
 /// Where a watcher looks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Interest {
+pub struct WatchScope {
     /// The namespace.
     pub namespace: NamespacePath,
     /// Whether those below it count.
     pub recursive: bool,
 }
 
-impl Interest {
+impl WatchScope {
     /// True if a change in `namespace` is in it.
     pub fn covers(&self, namespace: &NamespacePath) -> bool {
         self.namespace == *namespace || self.recursive && namespace.is_below(&self.namespace)
@@ -29,51 +29,51 @@ impl Interest {
 
 /// Bounds of what is remembered.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sizes {
+pub(super) struct BufferSizes {
     /// Changes in all.
     pub(super) recent: usize,
     /// Places of changes for those with one interest.
-    pub(super) waiting: usize,
+    pub(super) per_scope: usize,
 }
 
 /// What there is for a watcher.
 #[derive(Debug)]
-pub(super) enum Next {
+pub(super) enum NextChange {
     /// This change comes next.
     Change(Arc<Change>),
     /// It is not remembered what comes next: look into the state.
-    Behind,
+    Lagged,
     /// Nothing yet.
-    Nothing,
+    Pending,
     /// Nothing more ever.
     Closed(ClosedReason),
 }
 
 /// Everybody with the same interest.
 #[derive(Debug)]
-struct Group {
+struct WatcherGroup {
     watchers: usize,
-    wake: watch::Sender<()>,
+    notifier: watch::Sender<()>,
     /// Places of the last changes for them, oldest first.
-    waiting: VecDeque<AuditPosition>,
+    positions: VecDeque<AuditPosition>,
     /// Every change for them behind this place is in `waiting`.
     complete_after: AuditPosition,
 }
 
 /// Interests and recent changes.
 #[derive(Debug)]
-pub(super) struct Table {
-    sizes: Sizes,
+pub(super) struct SubscriptionTable {
+    sizes: BufferSizes,
     /// Everything up to here was published.
     head: AuditPosition,
     recent: VecDeque<Arc<Change>>,
-    groups: BTreeMap<Interest, Group>,
+    groups: BTreeMap<WatchScope, WatcherGroup>,
     closed: Option<ClosedReason>,
 }
 
-impl Table {
+impl SubscriptionTable {
     /// Nobody watches; everything up to `head` is history.
-    pub(super) fn new(sizes: Sizes, head: AuditPosition) -> Self {
+    pub(super) fn new(sizes: BufferSizes, head: AuditPosition) -> Self {
         Self {
             sizes,
             head,
@@ -99,26 +99,26 @@ impl Table {
     }
 
     /// One more watcher; what it gets tells it when to look again.
-    pub(super) fn join(&mut self, interest: &Interest) -> watch::Receiver<()> {
+    pub(super) fn subscribe(&mut self, scope: &WatchScope) -> watch::Receiver<()> {
         let head = self.head;
-        let group = self.groups.entry(interest.clone()).or_insert_with(|| Group {
+        let group = self.groups.entry(scope.clone()).or_insert_with(|| WatcherGroup {
             watchers: 0,
-            wake: watch::Sender::new(()),
-            waiting: VecDeque::new(),
+            notifier: watch::Sender::new(()),
+            positions: VecDeque::new(),
             complete_after: head,
         });
         group.watchers += 1;
-        group.wake.subscribe()
+        group.notifier.subscribe()
     }
 
     /// One watcher less.
-    pub(super) fn leave(&mut self, interest: &Interest) {
-        let Some(group) = self.groups.get_mut(interest) else {
+    pub(super) fn unsubscribe(&mut self, scope: &WatchScope) {
+        let Some(group) = self.groups.get_mut(scope) else {
             return;
         };
         group.watchers -= 1;
         if group.watchers == 0 {
-            self.groups.remove(interest);
+            self.groups.remove(scope);
         }
         if self.groups.is_empty() {
             self.recent.clear();
@@ -136,35 +136,35 @@ impl Table {
         touched.into_values().collect()
     }
 
-    fn add(&mut self, event: &AuditEvent, touched: &mut BTreeMap<Interest, watch::Sender<()>>) {
+    fn add(&mut self, event: &AuditEvent, touched: &mut BTreeMap<WatchScope, watch::Sender<()>>) {
         let namespace = &event.resource.namespace;
         if ChangeKind::of(event.action) == ChangeKind::Governance {
             // Whoever watches here or below may have lost the right to.
-            for (interest, group) in self.groups.range(at_or_after(namespace)) {
-                if !interest.namespace.as_str().starts_with(namespace.as_str()) {
+            for (scope, group) in self.groups.range(at_or_after(namespace)) {
+                if !scope.namespace.as_str().starts_with(namespace.as_str()) {
                     break;
                 }
-                if interest.namespace == *namespace || interest.namespace.is_below(namespace) {
-                    touched.insert(interest.clone(), group.wake.clone());
+                if scope.namespace == *namespace || scope.namespace.is_below(namespace) {
+                    touched.insert(scope.clone(), group.notifier.clone());
                 }
             }
         }
         let mut change: Option<Arc<Change>> = None;
-        let above = namespace.ancestors().map(|ancestor| (ancestor, true));
-        let places = [(namespace.clone(), false), (namespace.clone(), true)];
-        for (namespace, recursive) in places.into_iter().chain(above) {
-            let interest = Interest { namespace, recursive };
-            let Some(group) = self.groups.get_mut(&interest) else {
+        let ancestor_scopes = namespace.ancestors().map(|ancestor| (ancestor, true));
+        let own_scopes = [(namespace.clone(), false), (namespace.clone(), true)];
+        for (namespace, recursive) in own_scopes.into_iter().chain(ancestor_scopes) {
+            let scope = WatchScope { namespace, recursive };
+            let Some(group) = self.groups.get_mut(&scope) else {
                 continue;
             };
-            let change = change.get_or_insert_with(|| Arc::new(Change::of(event)));
-            group.waiting.push_back(change.at);
-            if group.waiting.len() > self.sizes.waiting
-                && let Some(forgotten) = group.waiting.pop_front()
+            let change = change.get_or_insert_with(|| Arc::new(Change::from_event(event)));
+            group.positions.push_back(change.at);
+            if group.positions.len() > self.sizes.per_scope
+                && let Some(evicted) = group.positions.pop_front()
             {
-                group.complete_after = forgotten;
+                group.complete_after = evicted;
             }
-            touched.insert(interest, group.wake.clone());
+            touched.insert(scope, group.notifier.clone());
         }
         if let Some(change) = change {
             self.recent.push_back(change);
@@ -175,44 +175,40 @@ impl Table {
     }
 
     /// What comes after `position` for somebody who has joined with `interest`.
-    pub(super) fn next(&self, interest: &Interest, position: AuditPosition) -> Next {
+    pub(super) fn next(&self, scope: &WatchScope, position: AuditPosition) -> NextChange {
         if let Some(reason) = self.closed {
-            return Next::Closed(reason);
+            return NextChange::Closed(reason);
         }
-        let Some(group) = self
-            .groups
-            .get(interest)
-            .filter(|group| group.complete_after <= position)
-        else {
-            return Next::Behind;
+        let Some(group) = self.groups.get(scope).filter(|group| group.complete_after <= position) else {
+            return NextChange::Lagged;
         };
-        let index = group.waiting.partition_point(|at| *at <= position);
-        let Some(at) = group.waiting.get(index) else {
-            return Next::Nothing;
+        let index = group.positions.partition_point(|at| *at <= position);
+        let Some(at) = group.positions.get(index) else {
+            return NextChange::Pending;
         };
         match self.recent.binary_search_by_key(at, |change| change.at) {
-            Ok(found) => Next::Change(Arc::clone(&self.recent[found])),
-            Err(_) => Next::Behind,
+            Ok(found) => NextChange::Change(Arc::clone(&self.recent[found])),
+            Err(_) => NextChange::Lagged,
         }
     }
 
     /// Up to where there is nothing more for somebody who was told everything up to `position`.
-    pub(super) fn quiet_until(&self, interest: &Interest, position: AuditPosition) -> AuditPosition {
-        match self.next(interest, position) {
-            Next::Nothing => self.head.max(position),
-            Next::Change(_) | Next::Behind | Next::Closed(_) => position,
+    pub(super) fn caught_up_position(&self, scope: &WatchScope, position: AuditPosition) -> AuditPosition {
+        match self.next(scope, position) {
+            NextChange::Pending => self.head.max(position),
+            NextChange::Change(_) | NextChange::Lagged | NextChange::Closed(_) => position,
         }
     }
 
     /// Ends everybody's watch. Gives whom to wake.
     pub(super) fn close(&mut self, reason: ClosedReason) -> Vec<watch::Sender<()>> {
         self.closed.get_or_insert(reason);
-        self.groups.values().map(|group| group.wake.clone()).collect()
+        self.groups.values().map(|group| group.notifier.clone()).collect()
     }
 }
 
-fn at_or_after(namespace: &NamespacePath) -> std::ops::RangeFrom<Interest> {
-    let first = Interest {
+fn at_or_after(namespace: &NamespacePath) -> std::ops::RangeFrom<WatchScope> {
+    let first = WatchScope {
         namespace: namespace.clone(),
         recursive: false,
     };
@@ -267,8 +263,8 @@ pub(super) mod tests {
         }
     }
 
-    fn interest(namespace: &str, recursive: bool) -> Interest {
-        Interest {
+    fn watch_scope(namespace: &str, recursive: bool) -> WatchScope {
+        WatchScope {
             namespace: NamespacePath::parse(namespace).expect("a path"),
             recursive,
         }
@@ -278,74 +274,85 @@ pub(super) mod tests {
         AuditPosition { index, seq }
     }
 
-    fn table() -> Table {
-        let sizes = Sizes { recent: 4, waiting: 2 };
-        Table::new(sizes, at(10, u32::MAX))
+    fn table() -> SubscriptionTable {
+        let sizes = BufferSizes {
+            recent: 4,
+            per_scope: 2,
+        };
+        SubscriptionTable::new(sizes, at(10, u32::MAX))
     }
 
-    fn publish(table: &mut Table, event: AuditEvent) {
+    fn publish(table: &mut SubscriptionTable, event: AuditEvent) {
         let head = at(event.position.index, u32::MAX);
         for wake in table.publish(&[event], head) {
             wake.send_replace(());
         }
     }
 
-    fn next_at(table: &Table, interest: &Interest, after: AuditPosition) -> Option<AuditPosition> {
-        match table.next(interest, after) {
-            Next::Change(change) => Some(change.at),
-            Next::Nothing => None,
-            other @ (Next::Behind | Next::Closed(_)) => unreachable!("neither a change nor nothing: {other:?}"),
+    fn next_at(table: &SubscriptionTable, scope: &WatchScope, after: AuditPosition) -> Option<AuditPosition> {
+        match table.next(scope, after) {
+            NextChange::Change(change) => Some(change.at),
+            NextChange::Pending => None,
+            other @ (NextChange::Lagged | NextChange::Closed(_)) => {
+                unreachable!("neither a change nor nothing: {other:?}")
+            }
         }
     }
 
     #[test]
-    fn a_change_wakes_exactly_those_whom_it_is_for() {
+    fn change_wakes_only_matching_scopes() {
         let mut table = table();
         let wanted = [
-            interest("/a/b", false),
-            interest("/a/b", true),
-            interest("/a", true),
-            interest("/", true),
+            watch_scope("/a/b", false),
+            watch_scope("/a/b", true),
+            watch_scope("/a", true),
+            watch_scope("/", true),
         ];
         let others = [
-            interest("/a", false),
-            interest("/a/b/c", true),
-            interest("/a-b", true),
-            interest("/a/bc", false),
+            watch_scope("/a", false),
+            watch_scope("/a/b/c", true),
+            watch_scope("/a-b", true),
+            watch_scope("/a/bc", false),
         ];
-        let mut woken: Vec<_> = wanted.iter().map(|interest| table.join(interest)).collect();
-        let mut asleep: Vec<_> = others.iter().map(|interest| table.join(interest)).collect();
+        let mut woken: Vec<_> = wanted.iter().map(|scope| table.subscribe(scope)).collect();
+        let mut asleep: Vec<_> = others.iter().map(|scope| table.subscribe(scope)).collect();
         publish(&mut table, event(11, 0, "/a/b", Some("key")));
-        for (interest, wake) in wanted.iter().zip(&mut woken) {
-            assert!(wake.has_changed().expect("the table lives"), "{interest:?}");
-            assert_eq!(next_at(&table, interest, at(10, u32::MAX)), Some(at(11, 0)));
-            assert_eq!(next_at(&table, interest, at(11, 0)), None);
+        for (scope, wake) in wanted.iter().zip(&mut woken) {
+            assert!(wake.has_changed().expect("the table lives"), "{scope:?}");
+            assert_eq!(next_at(&table, scope, at(10, u32::MAX)), Some(at(11, 0)));
+            assert_eq!(next_at(&table, scope, at(11, 0)), None);
         }
-        for (interest, wake) in others.iter().zip(&mut asleep) {
-            assert!(!wake.has_changed().expect("the table lives"), "{interest:?}");
+        for (scope, wake) in others.iter().zip(&mut asleep) {
+            assert!(!wake.has_changed().expect("the table lives"), "{scope:?}");
         }
     }
 
     #[test]
-    fn governance_wakes_everybody_below_too() {
+    fn governance_change_also_wakes_descendant_scopes() {
         let mut table = table();
-        let interests = [
-            interest("/a", false),
-            interest("/a/b", false),
-            interest("/a/b/c", true),
-            interest("/a-b", false),
+        let scopes = [
+            watch_scope("/a", false),
+            watch_scope("/a/b", false),
+            watch_scope("/a/b/c", true),
+            watch_scope("/a-b", false),
         ];
-        let woken: Vec<_> = interests.iter().map(|interest| table.join(interest)).collect();
+        let woken: Vec<_> = scopes.iter().map(|scope| table.subscribe(scope)).collect();
         publish(&mut table, event(11, 0, "/a", None));
         let woken = woken.iter().map(|wake| wake.has_changed().expect("the table lives"));
         assert_eq!(woken.collect::<Vec<_>>(), [true, true, true, false]);
         assert_eq!(
-            next_at(&table, &interests[1], at(10, u32::MAX)),
+            next_at(&table, &scopes[1], at(10, u32::MAX)),
             None,
             "it is no change of theirs"
         );
-        let mut of_root = super::Table::new(Sizes { recent: 4, waiting: 2 }, at(10, 0));
-        let wake = of_root.join(&interest("/z", true));
+        let mut of_root = super::SubscriptionTable::new(
+            BufferSizes {
+                recent: 4,
+                per_scope: 2,
+            },
+            at(10, 0),
+        );
+        let wake = of_root.subscribe(&watch_scope("/z", true));
         publish(&mut of_root, event(11, 0, "/", None));
         assert!(
             wake.has_changed().expect("the table lives"),
@@ -354,60 +361,60 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn whoever_is_too_slow_is_told_to_look_into_the_state() {
+    fn slow_watcher_is_reported_as_lagged() {
         let mut table = table();
-        let own = interest("/a", false);
-        table.join(&own);
+        let own = watch_scope("/a", false);
+        table.subscribe(&own);
         for index in 11..14 {
             publish(&mut table, event(index, 0, "/a", Some("key")));
         }
         assert!(
-            matches!(table.next(&own, at(10, u32::MAX)), Next::Behind),
+            matches!(table.next(&own, at(10, u32::MAX)), NextChange::Lagged),
             "11 is forgotten"
         );
         assert_eq!(next_at(&table, &own, at(11, 0)), Some(at(12, 0)));
         // Others push its changes out of what is remembered in all.
-        table.join(&interest("/b", false));
+        table.subscribe(&watch_scope("/b", false));
         for index in 14..18 {
             publish(&mut table, event(index, 0, "/b", Some("key")));
         }
-        assert!(matches!(table.next(&own, at(11, 0)), Next::Behind));
+        assert!(matches!(table.next(&own, at(11, 0)), NextChange::Lagged));
         assert_eq!(next_at(&table, &own, at(13, 0)), None, "but nothing new is nothing new");
     }
 
     #[test]
-    fn a_new_interest_knows_nothing_of_the_time_before() {
+    fn new_scope_has_no_earlier_changes() {
         let mut table = table();
-        let own = interest("/a", false);
-        table.join(&own);
-        assert!(matches!(table.next(&own, at(9, u32::MAX)), Next::Behind));
+        let own = watch_scope("/a", false);
+        table.subscribe(&own);
+        assert!(matches!(table.next(&own, at(9, u32::MAX)), NextChange::Lagged));
         assert_eq!(next_at(&table, &own, at(10, u32::MAX)), None);
-        table.leave(&own);
+        table.unsubscribe(&own);
         assert!(table.is_idle());
     }
 
     #[test]
-    fn it_is_quiet_up_to_the_next_change_and_after_the_end_nobody_knows() {
+    fn caught_up_position_stops_at_change_or_close() {
         let mut table = table();
-        let own = interest("/a", false);
-        table.join(&own);
+        let own = watch_scope("/a", false);
+        table.subscribe(&own);
         publish(&mut table, event(11, 0, "/b", Some("key")));
-        assert_eq!(table.quiet_until(&own, at(10, u32::MAX)), at(11, u32::MAX));
+        assert_eq!(table.caught_up_position(&own, at(10, u32::MAX)), at(11, u32::MAX));
         publish(&mut table, event(12, 0, "/a", Some("key")));
-        assert_eq!(table.quiet_until(&own, at(11, u32::MAX)), at(11, u32::MAX));
+        assert_eq!(table.caught_up_position(&own, at(11, u32::MAX)), at(11, u32::MAX));
         publish(&mut table, event(13, 0, "/b", Some("key")));
         table.close(ClosedReason::Stopping);
-        assert_eq!(table.quiet_until(&own, at(12, 0)), at(12, 0));
+        assert_eq!(table.caught_up_position(&own, at(12, 0)), at(12, 0));
     }
 
     #[test]
-    fn the_end_is_told_to_everybody_before_anything_else() {
+    fn close_takes_precedence_over_buffered_changes() {
         let mut table = table();
-        let own = interest("/a", false);
-        table.join(&own);
+        let own = watch_scope("/a", false);
+        table.subscribe(&own);
         publish(&mut table, event(11, 0, "/a", Some("key")));
         assert_eq!(table.close(ClosedReason::Stopping).len(), 1);
         let next = table.next(&own, at(10, u32::MAX));
-        assert!(matches!(next, Next::Closed(ClosedReason::Stopping)), "{next:?}");
+        assert!(matches!(next, NextChange::Closed(ClosedReason::Stopping)), "{next:?}");
     }
 }

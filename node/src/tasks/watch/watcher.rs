@@ -10,12 +10,12 @@ use tokio::sync::watch;
 
 use super::change::{Change, Filter};
 use super::feed::Feed;
-use super::places::Place;
-use super::table::{Interest, Next};
+use super::permits::WatchPermit;
+use super::table::{NextChange, WatchScope};
 
 /// What a watcher is told.
 #[derive(Debug)]
-pub enum Step {
+pub enum WatcherEvent {
     /// The next change.
     Change(Arc<Change>),
     /// It was woken for no change of its own: perhaps its rights have changed.
@@ -27,36 +27,36 @@ pub enum Step {
 /// Follows the changes of one interest.
 pub struct Watcher {
     feed: Feed,
-    interest: Interest,
+    scope: WatchScope,
     filter: Filter,
     /// Everything up to here was given out.
     position: AuditPosition,
     /// What was read from the state and not given out yet, and how far that was.
-    read: VecDeque<Arc<Change>>,
-    read_until: AuditPosition,
-    wake: watch::Receiver<()>,
-    _place: Place,
+    backlog: VecDeque<Arc<Change>>,
+    backlog_until: AuditPosition,
+    notification: watch::Receiver<()>,
+    _permit: WatchPermit,
 }
 
 impl Feed {
     /// Watches from behind `position` on.
-    pub fn watch(&self, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Watcher {
-        Watcher::new(self.clone(), place, interest, filter, position)
+    pub fn watch(&self, permit: WatchPermit, scope: WatchScope, filter: Filter, position: AuditPosition) -> Watcher {
+        Watcher::new(self.clone(), permit, scope, filter, position)
     }
 }
 
 impl Watcher {
-    fn new(feed: Feed, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Self {
-        let wake = feed.join(&interest);
+    fn new(feed: Feed, permit: WatchPermit, scope: WatchScope, filter: Filter, position: AuditPosition) -> Self {
+        let notification = feed.subscribe(&scope);
         Self {
             feed,
-            interest,
+            scope,
             filter,
             position,
-            read: VecDeque::new(),
-            read_until: position,
-            wake,
-            _place: place,
+            backlog: VecDeque::new(),
+            backlog_until: position,
+            notification,
+            _permit: permit,
         }
     }
 
@@ -71,13 +71,13 @@ impl Watcher {
     }
 
     /// Where it looks.
-    pub fn interest(&self) -> &Interest {
-        &self.interest
+    pub fn interest(&self) -> &WatchScope {
+        &self.scope
     }
 
     /// The last log index up to which everything was given out, also what is not of its interest.
     pub fn seen_index(&self) -> u64 {
-        let AuditPosition { index, seq } = self.feed.quiet_until(&self.interest, self.position);
+        let AuditPosition { index, seq } = self.feed.caught_up_position(&self.scope, self.position);
         // More may have happened in the same log entry.
         if seq == u32::MAX {
             index
@@ -87,44 +87,44 @@ impl Watcher {
     }
 
     /// Waits for what comes next. May be dropped and called again: nothing is lost.
-    pub async fn next(&mut self) -> Step {
+    pub async fn next(&mut self) -> WatcherEvent {
         loop {
-            if let Some(change) = self.read.pop_front() {
+            if let Some(change) = self.backlog.pop_front() {
                 self.position = change.at;
-                return Step::Change(change);
+                return WatcherEvent::Change(change);
             }
-            self.position = self.position.max(self.read_until);
+            self.position = self.position.max(self.backlog_until);
             // What happens from here on wakes.
-            self.wake.borrow_and_update();
-            match self.feed.next(&self.interest, self.position) {
-                Next::Change(change) => {
+            self.notification.borrow_and_update();
+            match self.feed.next(&self.scope, self.position) {
+                NextChange::Change(change) => {
                     self.position = change.at;
                     if self.filter.wants(&change) {
-                        return Step::Change(change);
+                        return WatcherEvent::Change(change);
                     }
                 }
-                Next::Behind => {
-                    let (interest, filter) = (self.interest.clone(), self.filter.clone());
-                    match self.feed.scan(interest, filter, self.position).await {
+                NextChange::Lagged => {
+                    let (scope, filter) = (self.scope.clone(), self.filter.clone());
+                    match self.feed.scan(scope, filter, self.position).await {
                         Ok(scanned) => {
-                            self.read = scanned.changes;
-                            self.read_until = scanned.until;
+                            self.backlog = scanned.changes;
+                            self.backlog_until = scanned.until;
                         }
                         Err(error) => {
                             tracing::error!(error = with_causes(&error), "cannot read changes; closing a watch");
-                            return Step::Closed(ClosedReason::Failed);
+                            return WatcherEvent::Closed(ClosedReason::Failed);
                         }
                     }
                 }
-                Next::Nothing => {
-                    if self.wake.changed().await.is_err() {
-                        return Step::Closed(ClosedReason::Stopping);
+                NextChange::Pending => {
+                    if self.notification.changed().await.is_err() {
+                        return WatcherEvent::Closed(ClosedReason::Stopping);
                     }
-                    if !matches!(self.feed.next(&self.interest, self.position), Next::Change(_)) {
-                        return Step::Woken;
+                    if !matches!(self.feed.next(&self.scope, self.position), NextChange::Change(_)) {
+                        return WatcherEvent::Woken;
                     }
                 }
-                Next::Closed(reason) => return Step::Closed(reason),
+                NextChange::Closed(reason) => return WatcherEvent::Closed(reason),
             }
         }
     }
@@ -132,6 +132,6 @@ impl Watcher {
 
 impl Drop for Watcher {
     fn drop(&mut self) {
-        self.feed.leave(&self.interest);
+        self.feed.unsubscribe(&self.scope);
     }
 }

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn only_public_addresses_are_open_by_default() {
+    fn default_rules_allow_only_public_addresses() {
         let rules = AddressRules::default();
         assert!(rules.permit(address("8.8.8.8")) && rules.permit(address("2606:4700::1111")));
         for text in [
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn an_allow_list_opens_internal_networks_and_nothing_worse() {
+    fn allow_list_never_permits_loopback_or_metadata() {
         let rules = AddressRules {
             allowed: vec![network("0.0.0.0/0"), network("::/0")],
             own: vec![],
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn own_networks_are_closed_but_for_what_is_allowed_in_them() {
+    fn own_networks_are_denied_unless_allowed() {
         let rules = AddressRules {
             allowed: vec![network("20.0.0.8/32"), network("10.96.7.0/24")],
             own: vec![network("20.0.0.0/16"), network("2a00:1::/32")],
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_neighbours_of_a_public_ipv6_address_are_the_own_network() {
+    fn public_ipv6_address_yields_own_network() {
         let interfaces = "00000000000000000000000000000001 01 80 10 80       lo\n\
                           fe8000000000000000fc00fffe000001 04 40 20 80     eth0\n\
                           26001f1305a4c3027a1b000000000005 04 80 00 82     eth0\n";
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_open_only_where_it_is_set() {
+    fn loopback_is_allowed_only_when_enabled() {
         let rules = AddressRules {
             allow_loopback: true,
             ..AddressRules::default()

@@ -13,9 +13,10 @@ use confman_core::webhook::{Delivery, DeliveryResult, WebhookTarget};
 use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
 use tokio::sync::watch;
 
-use super::lanes::{Target, target_of};
 use super::payload::EventFacts;
+use super::scheduler::{Target, target_of};
 use crate::changes;
+pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
 
@@ -50,7 +51,7 @@ pub enum OutboxError {
 
 /// What waits.
 #[derive(Default)]
-pub struct Pending {
+pub struct PendingDeliveries {
     /// The delivery of each target that is due first: a target has one attempt at a time.
     pub first: BTreeMap<Target, Delivery>,
     /// How many deliveries there are.
@@ -59,16 +60,16 @@ pub struct Pending {
     pub latest: Timestamp,
 }
 
-impl Pending {
+impl PendingDeliveries {
     fn add(&mut self, delivery: Delivery) {
         self.count += 1;
         match self.first.entry(target_of(&delivery)) {
-            Entry::Vacant(place) => {
-                place.insert(delivery);
+            Entry::Vacant(entry) => {
+                entry.insert(delivery);
             }
-            Entry::Occupied(mut place) => {
-                if delivery.next_attempt_at < place.get().next_attempt_at {
-                    place.insert(delivery);
+            Entry::Occupied(mut entry) => {
+                if delivery.next_attempt_at < entry.get().next_attempt_at {
+                    entry.insert(delivery);
                 }
             }
         }
@@ -104,7 +105,7 @@ impl Outbox {
 
     /// Waits until what earlier leaders have recorded is applied here, so that as little as can be is sent twice.
     pub async fn catch_up(&self) {
-        if let Err(error) = self.reader.prepare(Consistency::Linearizable).await {
+        if let Err(error) = self.reader.wait_for(Consistency::Linearizable).await {
             tracing::info!(%error, "webhooks begin without having caught up");
         }
     }
@@ -118,10 +119,10 @@ impl Outbox {
     ///
     /// # Errors
     /// The state cannot be read.
-    pub async fn pending(&self) -> Result<Pending, OutboxError> {
+    pub async fn pending(&self) -> Result<PendingDeliveries, OutboxError> {
         let state = self.state.clone();
         let reading = tokio::task::spawn_blocking(move || {
-            let mut pending = Pending::default();
+            let mut pending = PendingDeliveries::default();
             state.read(|view| {
                 pending.latest = view.audit_head()?.time;
                 view.deliveries(|delivery| pending.add(delivery))
@@ -144,11 +145,11 @@ impl Outbox {
     /// The state cannot be read, or does not have the event.
     pub fn facts(&self, delivery: &Delivery) -> Result<EventFacts, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
-        let audited = self.event(&delivery.event_id)?;
-        let mut facts = EventFacts::of(delivery.event, &audited, &cluster.cluster_id);
+        let audit_event = self.event(&delivery.event_id)?;
+        let mut facts = EventFacts::of(delivery.event, &audit_event, &cluster.cluster_id);
         let target = self.target(delivery);
         if target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults())) {
-            facts.changes = self.state.read(|view| change_lines(view, &audited))?;
+            facts.changes = self.state.read(|view| change_lines(view, &audit_event))?;
         }
         Ok(facts)
     }
@@ -157,7 +158,7 @@ impl Outbox {
         let missing = || OutboxError::NoEvent {
             event_id: event_id.to_owned(),
         };
-        let at = position_of(event_id).ok_or_else(missing)?;
+        let at = parse_event_id(event_id).ok_or_else(missing)?;
         let range = AuditRange {
             from: Bound::Included(at),
             to: Bound::Included(at),
@@ -182,7 +183,7 @@ impl Outbox {
             result,
             jitter_permille: u16::try_from(getrandom::u32()? % 1001).unwrap_or(0),
         });
-        self.proposer.propose_here(command).await?;
+        self.proposer.propose_as_leader(command).await?;
         Ok(())
     }
 }
@@ -195,7 +196,7 @@ fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<Strin
     };
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
     let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
-        let mut result = changes::of_request(view, &request, &change, None)?;
+        let mut result = changes::diff_for_request(view, &request, &change, None)?;
         if is_undo {
             std::mem::swap(&mut result.before, &mut result.after);
         }
@@ -205,7 +206,7 @@ fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<Strin
 }
 
 /// The place of an audit event by its id, `evt_INDEX_SEQ`.
-fn position_of(event_id: &str) -> Option<AuditPosition> {
+fn parse_event_id(event_id: &str) -> Option<AuditPosition> {
     let (index, seq) = event_id.strip_prefix("evt_")?.split_once('_')?;
     Some(AuditPosition {
         index: index.parse().ok()?,

@@ -12,7 +12,7 @@ use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Longest text of one fact in a message for people, in characters.
 const MAX_FACT_CHARS: usize = 256;
-const CHANGE: &str = "Change";
+const CHANGE_LABEL: &str = "Change";
 const LINK_TEXT: &str = "Open the request";
 
 /// The facts of one event.
@@ -50,19 +50,19 @@ pub struct EventFacts {
 
 impl EventFacts {
     /// The facts of `audited`, told as `event`.
-    pub fn of(event: WebhookEvent, audited: &AuditEvent, cluster_id: &ClusterId) -> Self {
-        let workflow = audited.workflow.as_ref();
+    pub fn of(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
+        let workflow = audit_event.workflow.as_ref();
         let keys = workflow.and_then(|workflow| workflow.set_size);
-        let change = audited.change.as_ref().filter(|_| keys.is_none());
+        let change = audit_event.change.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
-        let is_automatic = workflow.is_some() && audited.actor.principal == Principal::operator();
+        let is_automatic = workflow.is_some() && audit_event.actor.principal == Principal::operator();
         Self {
             event,
-            event_id: audited.id.clone(),
-            time: audited.time.to_string(),
+            event_id: audit_event.id.clone(),
+            time: audit_event.time.to_string(),
             cluster_id: cluster_id.to_string(),
-            namespace: audited.resource.namespace.to_string(),
-            key: audited
+            namespace: audit_event.resource.namespace.to_string(),
+            key: audit_event
                 .resource
                 .key
                 .as_ref()
@@ -72,12 +72,12 @@ impl EventFacts {
             version: change.and_then(|change| change.new_version),
             request_id: workflow.map(|workflow| workflow.request_id.to_string()),
             state: workflow.map(|workflow| workflow.state.to_string()),
-            actor: audited.actor.principal.to_string(),
+            actor: audit_event.actor.principal.to_string(),
             digest: workflow
                 .map(|workflow| workflow.digest)
                 .or(value_digest)
                 .map(|digest| digest.to_string()),
-            cause: audited.comment.clone().filter(|_| is_automatic),
+            cause: audit_event.comment.clone().filter(|_| is_automatic),
             changes: Vec::new(),
         }
     }
@@ -116,7 +116,7 @@ impl EventFacts {
     }
 
     /// Name and text of each fact for people, bounded, without characters that hide or turn others around.
-    fn lines(&self) -> Vec<(&'static str, String)> {
+    fn labelled_fields(&self) -> Vec<(&'static str, String)> {
         let version = self.version.map(|version| version.to_string());
         let keys = self.keys.map(|keys| keys.to_string());
         let facts = [
@@ -133,8 +133,11 @@ impl EventFacts {
             ("Cluster", Some(self.cluster_id.as_str())),
         ];
         let given = facts.into_iter().filter_map(|(name, text)| Some((name, text?)));
-        let changes = self.changes.iter().map(|change| (CHANGE, change.as_str()));
-        given.chain(changes).map(|(name, text)| (name, plain(text))).collect()
+        let changes = self.changes.iter().map(|change| (CHANGE_LABEL, change.as_str()));
+        given
+            .chain(changes)
+            .map(|(name, text)| (name, sanitize(text)))
+            .collect()
     }
 }
 
@@ -155,16 +158,20 @@ pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
 }
 
 /// `text` cut to [`MAX_FACT_CHARS`], with control and direction characters replaced.
-fn plain(text: &str) -> String {
-    let shown = |character: char| {
-        let hides = character.is_control() || is_invisible(character);
-        if hides { char::REPLACEMENT_CHARACTER } else { character }
+fn sanitize(text: &str) -> String {
+    let replace_hidden = |character: char| {
+        let is_hidden = character.is_control() || is_invisible(character);
+        if is_hidden {
+            char::REPLACEMENT_CHARACTER
+        } else {
+            character
+        }
     };
-    let mut plain: String = text.chars().take(MAX_FACT_CHARS).map(shown).collect();
+    let mut sanitized: String = text.chars().take(MAX_FACT_CHARS).map(replace_hidden).collect();
     if text.chars().nth(MAX_FACT_CHARS).is_some() {
-        plain.push('…');
+        sanitized.push('…');
     }
-    plain
+    sanitized
 }
 
 #[cfg(test)]
@@ -212,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_to_people_link_to_the_request() {
+    fn chat_messages_link_to_request() {
         let console = console_origin("https://confman.example/ui/").expect("an origin");
         let linked = |format| -> Value {
             serde_json::from_slice(&facts("user:ada").body_with_link(format, Some(&console))).expect("JSON")
@@ -231,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn facts_that_are_not_there_are_left_out() {
+    fn absent_fields_are_omitted() {
         let sparse = EventFacts {
             key: None,
             version: None,
@@ -247,15 +254,15 @@ mod tests {
     }
 
     /// Every string in `value`, with the object that holds it.
-    fn texts<'a>(value: &'a Value, found: &mut Vec<(&'a Value, &'a str)>) {
+    fn collect_strings<'a>(value: &'a Value, found: &mut Vec<(&'a Value, &'a str)>) {
         match value {
-            Value::Array(items) => items.iter().for_each(|item| texts(item, found)),
+            Value::Array(items) => items.iter().for_each(|item| collect_strings(item, found)),
             Value::Object(members) => {
                 for member in members.values() {
                     match member {
                         Value::String(text) => found.push((value, text)),
                         Value::Null | Value::Bool(_) | Value::Number(_) | Value::Array(_) | Value::Object(_) => {
-                            texts(member, found);
+                            collect_strings(member, found);
                         }
                     }
                 }
@@ -268,10 +275,10 @@ mod tests {
         "user:<!channel> <@U1> <https://evil|click> [a](https://evil) *b* <at>all</at> {{DATE(1)}}\r\n\u{202e}";
 
     #[test]
-    fn a_name_cannot_mention_link_or_format_in_slack() {
+    fn slack_escapes_mentions_links_and_formatting() {
         let body = body(HOSTILE, WebhookFormat::Slack);
         let mut found = Vec::new();
-        texts(&body, &mut found);
+        collect_strings(&body, &mut found);
         let hostile: Vec<_> = found.into_iter().filter(|(_, text)| text.contains("channel")).collect();
         assert_eq!(hostile.len(), 2, "the block and the fallback");
         for (holder, text) in hostile {
@@ -283,10 +290,10 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_mention_link_or_format_in_teams() {
+    fn teams_escapes_mentions_links_and_formatting() {
         let body = body(HOSTILE, WebhookFormat::Teams);
         let mut found = Vec::new();
-        texts(&body, &mut found);
+        collect_strings(&body, &mut found);
         let hostile: Vec<_> = found.into_iter().filter(|(_, text)| text.contains("channel")).collect();
         assert_eq!(hostile.len(), 1);
         let (holder, text) = hostile[0];
@@ -300,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_name_is_cut() {
+    fn long_actor_name_is_truncated() {
         let actor = "é".repeat(100_000);
         for format in [WebhookFormat::Slack, WebhookFormat::Teams] {
             assert!(facts(&actor).body(format).len() < 20_000);

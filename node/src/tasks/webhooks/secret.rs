@@ -13,6 +13,7 @@
 
 use std::path::Path;
 
+pub use crate::compat::tasks_webhooks_secret::*;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::ids::NamespacePath;
@@ -32,7 +33,7 @@ const MAX_TOKEN_BYTES: usize = 1024;
 
 /// Why a secret cannot be used. Never repeats what is in the file.
 #[derive(Debug, thiserror::Error)]
-pub enum SecretError {
+pub enum WebhookSecretError {
     /// No folder of secrets is set.
     #[error("no webhook secrets directory is set")]
     NoFolder,
@@ -65,90 +66,90 @@ pub enum SecretError {
 }
 
 /// What a secret file holds. Has no `Debug`, so that it cannot be logged.
-pub struct Secrets {
+pub struct WebhookSecrets {
     namespace: NamespacePath,
-    serves_below: bool,
+    includes_descendants: bool,
     keys: Vec<hmac::Key>,
     token: Option<String>,
     roots: RootCertStore,
 }
 
-impl Secrets {
+impl WebhookSecrets {
     /// Reads the file `source` of `folder`, anew for each attempt, so that a changed secret counts at once.
     ///
     /// # Errors
-    /// [`SecretError`]; a file that is for another namespace than `namespace` or one above it is refused too. One for a
+    /// [`WebhookSecretError`]; a file that is for another namespace than `namespace` or one above it is refused too. One for a
     /// namespace above has no token here.
     pub async fn load(
-        folder: Option<&Path>,
+        dir: Option<&Path>,
         source: &SecretSource,
         namespace: &NamespacePath,
-    ) -> Result<Self, SecretError> {
-        let path = folder.ok_or(SecretError::NoFolder)?.join(source.as_str());
+    ) -> Result<Self, WebhookSecretError> {
+        let path = dir.ok_or(WebhookSecretError::NoFolder)?.join(source.as_str());
         let file = tokio::fs::File::open(path).await?;
         let mut text = String::new();
         file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text).await?;
         if text.len() as u64 > MAX_FILE_BYTES {
-            return Err(SecretError::TooLong);
+            return Err(WebhookSecretError::TooLong);
         }
         let secrets = Self::parse(&text)?;
         if *namespace == secrets.namespace {
             Ok(secrets)
-        } else if secrets.serves_below && namespace.is_below(&secrets.namespace) {
+        } else if secrets.includes_descendants && namespace.is_below(&secrets.namespace) {
             Ok(Self { token: None, ..secrets })
         } else {
-            Err(SecretError::OtherNamespace)
+            Err(WebhookSecretError::OtherNamespace)
         }
     }
 
     /// Parses the text of a file.
     ///
     /// # Errors
-    /// [`SecretError::Line`] and [`SecretError::NoNamespace`].
-    pub fn parse(text: &str) -> Result<Self, SecretError> {
+    /// [`WebhookSecretError::Line`] and [`WebhookSecretError::NoNamespace`].
+    pub fn parse(text: &str) -> Result<Self, WebhookSecretError> {
         let (mut namespace, mut keys, mut token, mut roots) = (None, Vec::new(), None, RootCertStore::empty());
         for (index, line) in text.lines().map(str::trim).enumerate() {
-            let refused = |detail| SecretError::Line {
+            let invalid = |detail| WebhookSecretError::Line {
                 line: index + 1,
                 detail,
             };
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            let (below, alone) = (line.strip_prefix("namespace:"), line.strip_prefix("only:"));
-            if let Some(path) = below.or(alone) {
-                let path = NamespacePath::parse(path.trim()).map_err(|_| refused("this is no namespace path"))?;
-                if namespace.replace((path, below.is_some())).is_some() {
-                    return Err(refused("a second namespace"));
+            let (subtree, exact) = (line.strip_prefix("namespace:"), line.strip_prefix("only:"));
+            if let Some(path) = subtree.or(exact) {
+                let path = NamespacePath::parse(path.trim()).map_err(|_| invalid("this is no namespace path"))?;
+                if namespace.replace((path, subtree.is_some())).is_some() {
+                    return Err(invalid("a second namespace"));
                 }
             } else if let Some(given) = line.strip_prefix("token:") {
-                let given = check_token(given.trim()).ok_or_else(|| refused("not valid in a URL"))?;
+                let given = check_token(given.trim()).ok_or_else(|| invalid("not valid in a URL"))?;
                 if token.replace(given).is_some() {
-                    return Err(refused("a second token"));
+                    return Err(invalid("a second token"));
                 }
             } else if let Some(certificate) = line.strip_prefix("ca:") {
                 let certificate = STANDARD.decode(certificate.trim()).ok();
                 let added = certificate.and_then(|der| roots.add(der.into()).ok());
-                added.ok_or_else(|| refused("ca: is not followed by a certificate in base64"))?;
+                added.ok_or_else(|| invalid("ca: is not followed by a certificate in base64"))?;
             } else if let Some(key) = line.strip_prefix("whsec_") {
                 let key = STANDARD
                     .decode(key)
-                    .map_err(|_| refused("whsec_ is not followed by base64"))?;
+                    .map_err(|_| invalid("whsec_ is not followed by base64"))?;
                 if !KEY_BYTES.contains(&key.len()) {
-                    return Err(refused("a key has 24 to 64 bytes"));
+                    return Err(invalid("a key has 24 to 64 bytes"));
                 }
                 if keys.len() == MAX_KEYS {
-                    return Err(refused("more than four keys"));
+                    return Err(invalid("more than four keys"));
                 }
                 keys.push(hmac::Key::new(hmac::HMAC_SHA256, &key));
             } else {
-                return Err(refused("expected namespace:, only:, token:, ca: or whsec_"));
+                return Err(invalid("expected namespace:, only:, token:, ca: or whsec_"));
             }
         }
-        let (namespace, serves_below) = namespace.ok_or(SecretError::NoNamespace)?;
+        let (namespace, includes_descendants) = namespace.ok_or(WebhookSecretError::NoNamespace)?;
         Ok(Self {
             namespace,
-            serves_below,
+            includes_descendants,
             keys,
             token,
             roots,
@@ -184,10 +185,10 @@ impl Secrets {
 
 /// What may stand in a path or query, so that a token cannot make another URL of it than the one that was declared.
 fn check_token(text: &str) -> Option<String> {
-    let is_fine = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?%".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?%".contains(&byte);
     let has_dots = text.split(['/', '?']).any(|segment| matches!(segment, "." | ".."));
     let fits = (1..=MAX_TOKEN_BYTES).contains(&text.len());
-    (fits && text.bytes().all(is_fine) && !has_dots).then(|| text.to_owned())
+    (fits && text.bytes().all(is_allowed) && !has_dots).then(|| text.to_owned())
 }
 
 #[cfg(test)]
@@ -196,16 +197,17 @@ mod tests {
 
     /// The example of the specification of Standard Webhooks.
     #[test]
-    fn the_signature_is_that_of_the_specification() {
-        let secrets = Secrets::parse("namespace: /\nwhsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").expect("it is valid");
+    fn signature_matches_specification_example() {
+        let secrets =
+            WebhookSecrets::parse("namespace: /\nwhsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").expect("it is valid");
         let body = br#"{"test": 2432232314}"#;
         let signature = secrets.signature("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, body);
         assert_eq!(signature, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
     }
 
     #[test]
-    fn every_key_signs_on_its_own() {
-        let one = |line: &str| Secrets::parse(&format!("namespace: /\n{line}")).expect("it is valid");
+    fn each_key_produces_its_own_signature() {
+        let one = |line: &str| WebhookSecrets::parse(&format!("namespace: /\n{line}")).expect("it is valid");
         let (old, new) = (
             format!("whsec_{}", STANDARD.encode([7; 24])),
             format!("whsec_{}", STANDARD.encode([8; 64])),
@@ -216,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_another_form_are_refused_without_repeating_them() {
+    fn malformed_file_is_rejected_without_leaking_content() {
         let key = |bytes: usize| format!("whsec_{}", STANDARD.encode(vec![7; bytes]));
         for text in [
             String::new(),
@@ -237,7 +239,7 @@ mod tests {
             "namespace: /\nca: hunter2".to_owned(),
             format!("namespace: /\nca: {}", STANDARD.encode("hunter2")),
         ] {
-            let Err(error) = Secrets::parse(&text) else {
+            let Err(error) = WebhookSecrets::parse(&text) else {
                 unreachable!("{text:?} is refused");
             };
             assert!(!error.to_string().contains("hunter2"), "{error}");
@@ -245,8 +247,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_secret_serves_its_namespace_and_those_below_alone_and_its_token_none_below() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+    async fn secret_covers_descendants_but_token_does_not() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let source = SecretSource::parse("hook").expect("it is valid");
         for (line, path, serves) in [
             ("namespace: /teams", "/teams", Some(true)),
@@ -262,14 +264,14 @@ mod tests {
                 "# rotated yearly\n{line}\nwhsec_{}\ntoken: t\n",
                 STANDARD.encode([7; 24])
             );
-            std::fs::write(folder.path().join("hook"), text).expect("the file can be written");
+            std::fs::write(dir.path().join("hook"), text).expect("the file can be written");
             let namespace = NamespacePath::parse(path).expect("it is valid");
-            let loaded = Secrets::load(Some(folder.path()), &source, &namespace).await;
+            let loaded = WebhookSecrets::load(Some(dir.path()), &source, &namespace).await;
             let has_token = loaded.ok().map(|secrets| secrets.token().is_some());
             assert_eq!(has_token, serves, "{line} for {path}");
         }
-        std::fs::write(folder.path().join("hook"), "#".repeat(20_000)).expect("the file can be written");
-        let loaded = Secrets::load(Some(folder.path()), &source, &NamespacePath::root()).await;
-        assert!(matches!(loaded, Err(SecretError::TooLong)));
+        std::fs::write(dir.path().join("hook"), "#".repeat(20_000)).expect("the file can be written");
+        let loaded = WebhookSecrets::load(Some(dir.path()), &source, &NamespacePath::root()).await;
+        assert!(matches!(loaded, Err(WebhookSecretError::TooLong)));
     }
 }

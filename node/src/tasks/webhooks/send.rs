@@ -22,23 +22,24 @@ use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 
 use super::address::AddressRules;
-use super::resolve::Names;
+use super::resolve::DnsResolver;
+pub use crate::compat::tasks_webhooks_send::*;
 use crate::egress::EgressProxy;
 use crate::net::tls::TlsError;
 
 /// Time for one attempt in all.
-pub const ATTEMPT: Duration = Duration::from_secs(15);
+pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time to look a name up, and again to connect to what it has.
-pub const CONNECT: Duration = Duration::from_secs(3);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Most addresses of one name that are tried.
 const MAX_ADDRESSES: usize = 8;
 /// Most bytes of an answer's header.
-const ANSWER_HEADER_BYTES: usize = 16 * 1024;
+const MAX_RESPONSE_HEADER_BYTES: usize = 16 * 1024;
 /// Most lines of an answer's header.
-const ANSWER_HEADER_LINES: usize = 64;
+const MAX_RESPONSE_HEADERS: usize = 64;
 /// An answer's body says nothing to us; this much of it, for this long, is taken so that the receiver can finish.
-const ANSWER_BODY_BYTES: usize = 16 * 1024;
-const ANSWER_BODY: Duration = Duration::from_secs(1);
+const MAX_RESPONSE_BODY_BYTES: usize = 16 * 1024;
+const RESPONSE_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
 const WEBHOOK_ID: HeaderName = HeaderName::from_static("webhook-id");
 const WEBHOOK_TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
@@ -67,10 +68,10 @@ pub struct Message<'a> {
 /// Sends messages. Cheap to clone.
 #[derive(Clone)]
 pub struct Sender {
-    names: Names,
+    resolver: DnsResolver,
     rules: Arc<AddressRules>,
     tls: Arc<ClientConfig>,
-    attempt: Duration,
+    timeout: Duration,
     proxy: Option<EgressProxy>,
 }
 
@@ -90,32 +91,32 @@ impl Sender {
     ///
     /// # Errors
     /// The TLS library refused its own settings.
-    pub fn new(names: Names, rules: AddressRules, roots: RootCertStore) -> Result<Self, TlsError> {
+    pub fn new(resolver: DnsResolver, rules: AddressRules, roots: RootCertStore) -> Result<Self, TlsError> {
         Ok(Self {
-            names,
+            resolver,
             rules: Arc::new(rules),
-            tls: trusting(roots)?,
-            attempt: ATTEMPT,
+            tls: tls_config(roots)?,
+            timeout: ATTEMPT_TIMEOUT,
             proxy: None,
         })
     }
 
     /// With a proxy for public receivers.
     #[must_use]
-    pub fn through(self, proxy: Option<EgressProxy>) -> Self {
+    pub fn with_proxy(self, proxy: Option<EgressProxy>) -> Self {
         Self { proxy, ..self }
     }
 
     /// With less time for an attempt.
     #[must_use]
-    pub fn within(mut self, attempt: Duration) -> Self {
-        self.attempt = attempt;
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 
-    /// Makes one attempt; takes at most [`ATTEMPT`].
+    /// Makes one attempt; takes at most [`ATTEMPT_TIMEOUT`].
     pub async fn send(&self, message: Message<'_>) -> DeliveryResult {
-        match tokio::time::timeout(self.attempt, self.attempt(message)).await {
+        match tokio::time::timeout(self.timeout, self.attempt(message)).await {
             Ok(Ok(result)) => result,
             Ok(Err(cause)) => DeliveryResult::Failed { cause },
             Err(_) => DeliveryResult::Failed {
@@ -130,33 +131,33 @@ impl Sender {
             return Err(FailureCause::AddressForbidden);
         }
         let tls = match message.roots {
-            Some(roots) => trusting(roots.clone()).map_err(|_| FailureCause::TlsFailed)?,
+            Some(roots) => tls_config(roots.clone()).map_err(|_| FailureCause::TlsFailed)?,
             None => Arc::clone(&self.tls),
         };
-        let request = request(message).ok_or(FailureCause::SecretUnusable)?;
+        let request = build_request(message).ok_or(FailureCause::SecretUnusable)?;
         let stream = self.connect(url, tls).await?;
         let (mut sender, connection) = http1::Builder::new()
-            .max_buf_size(ANSWER_HEADER_BYTES)
-            .max_headers(ANSWER_HEADER_LINES)
+            .max_buf_size(MAX_RESPONSE_HEADER_BYTES)
+            .max_headers(MAX_RESPONSE_HEADERS)
             .handshake(stream)
             .await
             .map_err(|_| FailureCause::AnswerBroken)?;
         let mut connection = std::pin::pin!(connection);
-        let mut answering = std::pin::pin!(async {
-            let answer = sender
+        let mut exchange = std::pin::pin!(async {
+            let response = sender
                 .send_request(request)
                 .await
                 .map_err(|_| FailureCause::AnswerBroken)?;
-            let result = result_of(&answer);
+            let result = delivery_result(&response);
             // Whatever comes of the body: the status has been said.
-            let body = Limited::new(answer.into_body(), ANSWER_BODY_BYTES).collect();
-            let _ = tokio::time::timeout(ANSWER_BODY, body).await;
+            let body = Limited::new(response.into_body(), MAX_RESPONSE_BODY_BYTES).collect();
+            let _ = tokio::time::timeout(RESPONSE_BODY_TIMEOUT, body).await;
             Ok(result)
         });
         tokio::select! {
-            answered = &mut answering => answered,
+            outcome = &mut exchange => outcome,
             // The connection has ended; what it delivered before is still to be read.
-            _ = &mut connection => answering.await,
+            _ = &mut connection => exchange.await,
         }
     }
 
@@ -170,8 +171,8 @@ impl Sender {
             }
             proxy = proxy.filter(|proxy| proxy.applies_to(name));
         }
-        let looking = tokio::time::timeout(CONNECT, self.names.addresses(url.host())).await;
-        let addresses = match looking {
+        let lookup = tokio::time::timeout(CONNECT_TIMEOUT, self.resolver.addresses(url.host())).await;
+        let addresses = match lookup {
             Err(_) => return Err(FailureCause::TimedOut),
             Ok(Err(_)) => return Err(FailureCause::NameUnresolved),
             Ok(Ok(addresses)) if addresses.is_empty() => return Err(FailureCause::NameUnresolved),
@@ -195,8 +196,8 @@ impl Sender {
 
     async fn connect(&self, url: &WebhookUrl, tls: Arc<ClientConfig>) -> Result<Stream, FailureCause> {
         let tcp = match self.route(url).await? {
-            Route::Direct(addresses) => connect_to_one(&addresses, url.port()).await?,
-            Route::Tunnel(proxy, targets) => tunnel_to_one(proxy, &targets).await?,
+            Route::Direct(addresses) => connect_any(&addresses, url.port()).await?,
+            Route::Tunnel(proxy, targets) => tunnel_any(proxy, &targets).await?,
         };
         if !url.is_https() {
             return Ok(TokioIo::new(Either::Left(tcp)));
@@ -212,7 +213,7 @@ impl Sender {
 }
 
 /// TLS with receivers that `roots` vouch for.
-fn trusting(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
+fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut tls = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
@@ -222,14 +223,14 @@ fn trusting(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     Ok(Arc::new(tls))
 }
 
-/// Connects to the first address that answers, all within [`CONNECT`].
-async fn connect_to_one(addresses: &[IpAddr], port: u16) -> Result<TcpStream, FailureCause> {
-    let tried = &addresses[..addresses.len().min(MAX_ADDRESSES)];
-    let share = CONNECT / u32::try_from(tried.len().max(1)).unwrap_or(1);
+/// Connects to the first address that answers, all within [`CONNECT_TIMEOUT`].
+async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, FailureCause> {
+    let candidates = &addresses[..addresses.len().min(MAX_ADDRESSES)];
+    let per_address_timeout = CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
     let mut cause = FailureCause::ConnectFailed;
-    for address in tried {
+    for address in candidates {
         let connecting = TcpStream::connect(SocketAddr::new(*address, port));
-        match tokio::time::timeout(share, connecting).await {
+        match tokio::time::timeout(per_address_timeout, connecting).await {
             Ok(Ok(stream)) => {
                 // Only costs time where it fails.
                 let _ = stream.set_nodelay(true);
@@ -242,11 +243,11 @@ async fn connect_to_one(addresses: &[IpAddr], port: u16) -> Result<TcpStream, Fa
     Err(cause)
 }
 
-/// Opens a tunnel to the first target that the proxy reaches, each within [`CONNECT`].
-async fn tunnel_to_one(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream, FailureCause> {
+/// Opens a tunnel to the first target that the proxy reaches, each within [`CONNECT_TIMEOUT`].
+async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream, FailureCause> {
     let mut cause = FailureCause::ConnectFailed;
     for target in targets {
-        cause = match tokio::time::timeout(CONNECT, proxy.tunnel(target)).await {
+        cause = match tokio::time::timeout(CONNECT_TIMEOUT, proxy.tunnel(target)).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) => {
                 let error = with_causes(&error);
@@ -265,7 +266,7 @@ async fn tunnel_to_one(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStr
 }
 
 /// None where the token makes no valid request of it.
-fn request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
+fn build_request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
     let with_token = |text: &str| match message.token {
         Some(token) => text.replace(WebhookUrl::SECRET, token),
         None => text.to_owned(),
@@ -287,8 +288,8 @@ fn request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
     request.body(Full::new(Bytes::from(message.body))).ok()
 }
 
-fn result_of(answer: &Response<Incoming>) -> DeliveryResult {
-    let status = answer.status();
+fn delivery_result(response: &Response<Incoming>) -> DeliveryResult {
+    let status = response.status();
     if status.is_success() {
         return DeliveryResult::Delivered {
             status: status.as_u16(),
@@ -296,7 +297,7 @@ fn result_of(answer: &Response<Incoming>) -> DeliveryResult {
     }
     DeliveryResult::Refused {
         status: status.as_u16(),
-        retry_after_s: retry_after_s(answer.headers(), jiff::Timestamp::now()),
+        retry_after_s: retry_after_s(response.headers(), jiff::Timestamp::now()),
     }
 }
 
@@ -345,7 +346,7 @@ mod tests {
 
     /// Only routes are computed here; nothing is dialled.
     #[tokio::test]
-    async fn the_proxy_gets_only_checked_addresses_and_listed_names() {
+    async fn proxy_gets_only_checked_addresses_and_listed_names() {
         let rules = AddressRules {
             allowed: vec!["10.96.0.0/12".parse().expect("a network")],
             ..AddressRules::default()
@@ -364,9 +365,9 @@ mod tests {
             let parsed = addresses
                 .split_whitespace()
                 .map(|text| text.parse().expect("an address"));
-            let names = Names::Fixed([(host.to_owned(), parsed.collect())].into());
-            let sender = Sender::new(names, rules.clone(), RootCertStore::empty()).expect("a sender");
-            let sender = sender.through(Some(proxy("direct.test,20.1.0.0/16", "listed.test")));
+            let resolver = DnsResolver::Fixed([(host.to_owned(), parsed.collect())].into());
+            let sender = Sender::new(resolver, rules.clone(), RootCertStore::empty()).expect("a sender");
+            let sender = sender.with_proxy(Some(proxy("direct.test,20.1.0.0/16", "listed.test")));
             let url = WebhookUrl::parse(&format!("https://{host}/in")).expect("a URL");
             let route = match sender.route(&url).await {
                 Ok(Route::Direct(_)) => "direct".to_owned(),
@@ -378,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn retry_after_is_read_as_seconds_or_as_a_date() {
+    fn retry_after_parses_seconds_or_date() {
         let now: jiff::Timestamp = "2026-01-31T12:00:00Z".parse().expect("a time");
         let read = |text: &str| {
             let mut headers = HeaderMap::new();

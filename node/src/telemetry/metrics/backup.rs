@@ -3,54 +3,54 @@
 use confman_core::ids::Timestamp;
 use prometheus_client::metrics::counter::Counter;
 
-use super::register::{Level, Register, set};
+use super::register::{IntGauge, RegistryBuilder, set};
 
 pub(super) struct BackupMetrics {
-    configured: Level,
-    last_at: Level,
-    last_bytes: Level,
+    configured: IntGauge,
+    last_at: IntGauge,
+    last_bytes: IntGauge,
     failures: Counter,
     prune_failures: Counter,
 }
 
 impl BackupMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
-            configured: register.level(
+            configured: builder.gauge(
                 "backup_configured",
                 "1 if this node has a backup destination, otherwise 0.",
             ),
-            last_at: register.level(
+            last_at: builder.gauge(
                 "backup_last_timestamp_seconds",
                 "Start time of the latest successful backup, as Unix time; 0 if this node knows of none.",
             ),
-            last_bytes: register.level("backup_last_bytes", "Size of the latest successful backup."),
-            failures: register.counter("backup_failures", "Failed backups."),
-            prune_failures: register.counter("backup_prune_failures", "Failures to delete old or incomplete backups."),
+            last_bytes: builder.gauge("backup_last_bytes", "Size of the latest successful backup."),
+            failures: builder.counter("backup_failures", "Failed backups."),
+            prune_failures: builder.counter("backup_prune_failures", "Failures to delete old or incomplete backups."),
         }
     }
 }
 
 impl super::Metrics {
     /// Whether there is a place for backups.
-    pub(crate) fn backup_configured(&self, there_is_a_place: bool) {
-        set(&self.inner.backup.configured, u64::from(there_is_a_place));
+    pub(crate) fn set_backup_configured(&self, is_configured: bool) {
+        set(&self.inner.backup.configured, u64::from(is_configured));
     }
 
     /// A backup is complete, or was found to be.
-    pub(crate) fn backup_taken(&self, at: Timestamp, bytes: u64) {
+    pub(crate) fn set_last_backup(&self, at: Timestamp, bytes: u64) {
         let seconds = u64::try_from(at.as_millis() / 1000).unwrap_or(0);
         set(&self.inner.backup.last_at, seconds);
         set(&self.inner.backup.last_bytes, bytes);
     }
 
     /// A backup was not taken.
-    pub(crate) fn backup_failed(&self) {
+    pub(crate) fn record_backup_failure(&self) {
         self.inner.backup.failures.inc();
     }
 
     /// Old or incomplete backups were not deleted.
-    pub(crate) fn backup_prune_failed(&self) {
+    pub(crate) fn record_backup_prune_failure(&self) {
         self.inner.backup.prune_failures.inc();
     }
 }

@@ -5,43 +5,43 @@ use std::time::Duration;
 use confman_api::limits;
 use confman_api::problem::ProblemType;
 
-use super::Sample;
-use super::register::{Counters, Latencies, Level, Levels, Register, set};
+use super::ScrapeInputs;
+use super::register::{CounterVec, GaugeVec, HistogramVec, IntGauge, RegistryBuilder, set};
 
 pub(super) struct HttpMetrics {
-    requests: Counters<3>,
-    duration: Latencies<2>,
-    problems: Counters<1>,
-    in_flight: Levels<1>,
-    limit: Levels<1>,
-    watchers: Level,
+    requests: CounterVec<3>,
+    duration: HistogramVec<2>,
+    problems: CounterVec<1>,
+    in_flight: GaugeVec<1>,
+    limit: GaugeVec<1>,
+    watchers: IntGauge,
 }
 
 impl HttpMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
-            requests: register.counters(
+            requests: builder.counter_vec(
                 "http_requests",
                 ["method", "route", "status"],
                 "HTTP requests by route pattern and status class.",
             ),
-            duration: register.latencies(
+            duration: builder.histogram_vec(
                 "http_request_duration",
                 ["method", "route"],
                 "HTTP latency from request headers to response headers, excluding long-poll waits.",
             ),
-            problems: register.counters("http_problems", ["problem"], "HTTP error responses by problem type."),
-            in_flight: register.levels(
+            problems: builder.counter_vec("http_problems", ["problem"], "HTTP error responses by problem type."),
+            in_flight: builder.gauge_vec(
                 "http_requests_in_flight",
                 ["port"],
                 "HTTP requests in flight; at the limit new ones are rejected.",
             ),
-            limit: register.levels("http_requests_limit", ["port"], "Maximum concurrent HTTP requests."),
-            watchers: register.level("watchers", "Open watch streams and long polls."),
+            limit: builder.gauge_vec("http_requests_limit", ["port"], "Maximum concurrent HTTP requests."),
+            watchers: builder.gauge("watchers", "Open watch streams and long polls."),
         }
     }
 
-    pub(super) fn sample(&self, sample: &Sample<'_>) {
+    pub(super) fn sample(&self, sample: &ScrapeInputs<'_>) {
         let ports = [
             ("public", sample.public_requests),
             ("internal", sample.internal_requests),
@@ -56,18 +56,18 @@ impl HttpMetrics {
 
 impl super::Metrics {
     /// Counts one request. `route` is a pattern of the route table.
-    pub fn request(&self, method: &'static str, route: &'static str, status: u16, took: Duration) {
-        self.inner.http.requests.count([method, route, class(status)]);
-        self.inner.http.duration.observe([method, route], took);
+    pub fn request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
+        self.inner.http.requests.inc([method, route, status_class(status)]);
+        self.inner.http.duration.observe([method, route], elapsed);
     }
 
     /// Counts one answer that is no success.
     pub fn problem(&self, kind: ProblemType) {
-        self.inner.http.problems.count([kind.name()]);
+        self.inner.http.problems.inc([kind.name()]);
     }
 }
 
-fn class(status: u16) -> &'static str {
+fn status_class(status: u16) -> &'static str {
     match status / 100 {
         1 => "1xx",
         2 => "2xx",

@@ -10,11 +10,11 @@ use openraft::{Instant as _, RaftMetrics as Snapshot, ServerState};
 use prometheus_client::metrics::counter::Counter;
 use tokio_util::sync::CancellationToken;
 
-use super::register::{Age, Level, Levels, Register, set, set_age};
-use super::{Raft, Sample};
+use super::register::{DurationGauge, GaugeVec, IntGauge, RegistryBuilder, set, set_age};
+use super::{Raft, ScrapeInputs};
 
 /// A voter that has acknowledged nothing for this long is not heard: longer than the longest election timeout.
-const HEARD_WITHIN: Duration = Duration::from_secs(3);
+const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(3);
 const STATES: [ServerState; 5] = [
     ServerState::Leader,
     ServerState::Follower,
@@ -24,69 +24,69 @@ const STATES: [ServerState; 5] = [
 ];
 
 pub(super) struct RaftMetrics {
-    state: Levels<1>,
-    is_leader: Level,
-    has_leader: Level,
+    state: GaugeVec<1>,
+    is_leader: IntGauge,
+    has_leader: IntGauge,
     leader_changes: Counter,
     pub(super) disputed_comparisons: Counter,
-    term: Level,
-    last_log_index: Level,
-    committed_index: Level,
-    applied_index: Level,
-    snapshot_index: Level,
-    purged_index: Level,
-    voters: Level,
-    learners: Level,
-    voters_heard: Level,
-    quorum_margin: Level,
-    quorum_acknowledged: Age,
-    replication_lag: Level,
-    state_age: Age,
+    term: IntGauge,
+    last_log_index: IntGauge,
+    committed_index: IntGauge,
+    applied_index: IntGauge,
+    snapshot_index: IntGauge,
+    purged_index: IntGauge,
+    voters: IntGauge,
+    learners: IntGauge,
+    reachable_voters: IntGauge,
+    quorum_margin: IntGauge,
+    quorum_acknowledged: DurationGauge,
+    replication_lag: IntGauge,
+    state_age: DurationGauge,
 }
 
 impl RaftMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
-            state: register.levels("raft_state", ["state"], "1 for this node's current Raft state."),
-            is_leader: register.level("raft_is_leader", "1 on the leader."),
-            has_leader: register.level("raft_has_leader", "1 if this node knows a leader."),
-            leader_changes: register.counter("raft_leader_changes", "Leader changes seen by this node."),
-            disputed_comparisons: register.counter(
+            state: builder.gauge_vec("raft_state", ["state"], "1 for this node's current Raft state."),
+            is_leader: builder.gauge("raft_is_leader", "1 on the leader."),
+            has_leader: builder.gauge("raft_has_leader", "1 if this node knows a leader."),
+            leader_changes: builder.counter("raft_leader_changes", "Leader changes seen by this node."),
+            disputed_comparisons: builder.counter(
                 "raft_disputed_comparisons",
                 "Consistency checks in which this node, as leader, found divergence and no quorum agreed on a state.",
             ),
-            term: register.level("raft_term", "Current term."),
-            last_log_index: register.level("raft_last_log_index", "Last entry in the log."),
-            committed_index: register.level("raft_committed_index", "Last entry known to be committed."),
-            applied_index: register.level("raft_applied_index", "Last applied entry."),
-            snapshot_index: register.level("raft_snapshot_index", "Last entry in the snapshot."),
-            purged_index: register.level("raft_purged_index", "Last entry purged from the log."),
-            voters: register.level("raft_voters", "Voting members."),
-            learners: register.level("raft_learners", "Non-voting members (learners)."),
-            voters_heard: register.level(
+            term: builder.gauge("raft_term", "Current term."),
+            last_log_index: builder.gauge("raft_last_log_index", "Last entry in the log."),
+            committed_index: builder.gauge("raft_committed_index", "Last entry known to be committed."),
+            applied_index: builder.gauge("raft_applied_index", "Last applied entry."),
+            snapshot_index: builder.gauge("raft_snapshot_index", "Last entry in the snapshot."),
+            purged_index: builder.gauge("raft_purged_index", "Last entry purged from the log."),
+            voters: builder.gauge("raft_voters", "Voting members."),
+            learners: builder.gauge("raft_learners", "Non-voting members (learners)."),
+            reachable_voters: builder.gauge(
                 "raft_voters_heard",
                 "On the leader: voters, itself included, that responded within 3 s. 0 elsewhere.",
             ),
-            quorum_margin: register.level(
+            quorum_margin: builder.gauge(
                 "raft_quorum_margin",
                 "On the leader: voters that may still fail before writes stop; negative without a quorum. 0 elsewhere.",
             ),
-            quorum_acknowledged: register.age(
+            quorum_acknowledged: builder.duration_gauge(
                 "raft_quorum_acknowledged_age",
                 "On the leader: time since a quorum last acknowledged it. NaN elsewhere.",
             ),
-            replication_lag: register.level(
+            replication_lag: builder.gauge(
                 "raft_replication_lag_entries",
                 "On the leader: replication lag of the slowest member, in log entries. 0 elsewhere.",
             ),
-            state_age: register.age(
+            state_age: builder.duration_gauge(
                 "state_age",
                 "Staleness: time since this node was last known to be up to date. NaN until it hears from a leader.",
             ),
         }
     }
 
-    pub(super) fn sample(&self, sample: &Sample<'_>) {
+    pub(super) fn sample(&self, sample: &ScrapeInputs<'_>) {
         set_age(&self.state_age, sample.state_age);
         let metrics = sample.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -110,10 +110,10 @@ impl RaftMetrics {
     }
 
     fn sample_quorum(&self, metrics: &Snapshot<TypeConfig>, voters: usize) {
-        let heard = voters_heard(metrics);
-        set(&self.voters_heard, heard as u64);
-        let needed = voters / 2 + 1;
-        let margin = i64::try_from(heard).unwrap_or(0) - i64::try_from(needed).unwrap_or(0);
+        let reachable = reachable_voters(metrics);
+        set(&self.reachable_voters, reachable as u64);
+        let quorum = voters / 2 + 1;
+        let margin = i64::try_from(reachable).unwrap_or(0) - i64::try_from(quorum).unwrap_or(0);
         self.quorum_margin
             .set(if metrics.state.is_leader() { margin } else { 0 });
         let acknowledged = metrics.last_quorum_acked.as_ref().map(|at| at.elapsed());
@@ -122,13 +122,14 @@ impl RaftMetrics {
     }
 }
 
-fn voters_heard(metrics: &Snapshot<TypeConfig>) -> usize {
+fn reachable_voters(metrics: &Snapshot<TypeConfig>) -> usize {
     if !metrics.state.is_leader() {
         return 0;
     }
-    let heard =
-        |id: &u64| *id == metrics.id || time_since_last_response(metrics, *id).is_some_and(|ago| ago <= HEARD_WITHIN);
-    metrics.membership_config.voter_ids().filter(heard).count()
+    let is_reachable = |id: &u64| {
+        *id == metrics.id || time_since_last_response(metrics, *id).is_some_and(|ago| ago <= REACHABILITY_TIMEOUT)
+    };
+    metrics.membership_config.voter_ids().filter(is_reachable).count()
 }
 
 fn replication_lag(metrics: &Snapshot<TypeConfig>) -> u64 {
@@ -155,11 +156,11 @@ impl super::Metrics {
     /// Counts changes of the leader until `stop`.
     pub(crate) async fn watch_leader(self, raft: Raft, stop: CancellationToken) {
         let mut metrics = raft.server_metrics();
-        let mut known = None;
+        let mut last_leader = None;
         loop {
             let leader = metrics.borrow_watched().current_leader;
             if let Some(leader) = leader
-                && known.replace(leader) != Some(leader)
+                && last_leader.replace(leader) != Some(leader)
             {
                 self.inner.raft.leader_changes.inc();
             }

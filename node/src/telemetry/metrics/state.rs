@@ -3,35 +3,35 @@
 use confman_core::causes::with_causes;
 use confman_core::publish_request::RequestState;
 
-use super::Sample;
-use super::register::{Level, Register, set};
+use super::ScrapeInputs;
+use super::register::{IntGauge, RegistryBuilder, set};
 
 /// Open requests are counted up to here, so that reading the metrics stays cheap.
-const MOST_COUNTED: usize = 10_000;
+const MAX_COUNTED_REQUESTS: usize = 10_000;
 
 pub(super) struct StateMetrics {
-    namespaces: Level,
-    open_requests: Level,
-    api_keys: Level,
+    namespaces: IntGauge,
+    open_requests: IntGauge,
+    api_keys: IntGauge,
 }
 
 impl StateMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
-            namespaces: register.level("namespaces", "Config namespaces."),
-            open_requests: register.level(
+            namespaces: builder.gauge("namespaces", "Config namespaces."),
+            open_requests: builder.gauge(
                 "publish_requests_open",
                 "Publish requests pending review; counted up to 10000.",
             ),
-            api_keys: register.level("api_keys", "API keys loaded from files, excluding issued keys."),
+            api_keys: builder.gauge("api_keys", "API keys loaded from files, excluding issued keys."),
         }
     }
 
-    pub(super) fn sample(&self, sample: &Sample<'_>) {
+    pub(super) fn sample(&self, sample: &ScrapeInputs<'_>) {
         let state = sample.state;
         set(&self.namespaces, state.namespaces().len() as u64);
         set(&self.api_keys, sample.api_keys as u64);
-        match state.read(|view| view.count_requests(RequestState::PendingReview, MOST_COUNTED)) {
+        match state.read(|view| view.count_requests(RequestState::PendingReview, MAX_COUNTED_REQUESTS)) {
             Ok(open) => set(&self.open_requests, open as u64),
             Err(error) => tracing::warn!(error = with_causes(&error), "open requests cannot be counted"),
         }

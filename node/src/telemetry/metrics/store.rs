@@ -4,48 +4,47 @@ use std::sync::atomic::Ordering;
 
 use prometheus_client::metrics::counter::Counter;
 
-use super::Sample;
-use super::register::{Level, Register, set};
+use super::ScrapeInputs;
+use super::register::{IntGauge, RegistryBuilder, set};
 
 pub(super) struct StoreMetrics {
-    free_bytes: Level,
-    is_full: Level,
-    log_bytes: Level,
-    state_bytes: Level,
-    memory_bytes: Level,
-    tail_cache_bytes: Level,
-    queued_bytes: Level,
-    since_snapshot_bytes: Level,
+    free_bytes: IntGauge,
+    is_full: IntGauge,
+    log_bytes: IntGauge,
+    state_bytes: IntGauge,
+    memory_bytes: IntGauge,
+    tail_cache_bytes: IntGauge,
+    queued_bytes: IntGauge,
+    since_snapshot_bytes: IntGauge,
     appended_entries: Counter,
     flushed_entries: Counter,
     synced_batches: Counter,
 }
 
 impl StoreMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
-            free_bytes: register.level("volume_free_bytes", "Free disk space on the data volume."),
-            is_full: register.level(
+            free_bytes: builder.gauge("volume_free_bytes", "Free disk space on the data volume."),
+            is_full: builder.gauge(
                 "storage_full",
                 "1 while writes are refused because the volume is almost full.",
             ),
-            log_bytes: register.level("log_disk_bytes", "Size of the log on disk."),
-            state_bytes: register.level("state_disk_bytes", "Size of the state on disk."),
-            memory_bytes: register.level("rocksdb_memory_bytes", "Memory used by RocksDB."),
-            tail_cache_bytes: register.level("log_tail_cache_bytes", "Size of the log entries cached in memory."),
-            queued_bytes: register.level(
+            log_bytes: builder.gauge("log_disk_bytes", "Size of the log on disk."),
+            state_bytes: builder.gauge("state_disk_bytes", "Size of the state on disk."),
+            memory_bytes: builder.gauge("rocksdb_memory_bytes", "Memory used by RocksDB."),
+            tail_cache_bytes: builder.gauge("log_tail_cache_bytes", "Size of the log entries cached in memory."),
+            queued_bytes: builder.gauge(
                 "log_queued_bytes",
                 "Size of the log entries queued for writing to disk.",
             ),
-            since_snapshot_bytes: register
-                .level("log_since_snapshot_bytes", "Size of the log since the last snapshot."),
-            appended_entries: register.counter("log_appended_entries", "Entries appended to the log."),
-            flushed_entries: register.counter("log_flushed_entries", "Log entries flushed to disk."),
-            synced_batches: register.counter("log_synced_batches", "Log batches written and fsynced."),
+            since_snapshot_bytes: builder.gauge("log_since_snapshot_bytes", "Size of the log since the last snapshot."),
+            appended_entries: builder.counter("log_appended_entries", "Entries appended to the log."),
+            flushed_entries: builder.counter("log_flushed_entries", "Log entries flushed to disk."),
+            synced_batches: builder.counter("log_synced_batches", "Log batches written and fsynced."),
         }
     }
 
-    pub(super) fn sample(&self, sample: &Sample<'_>) {
+    pub(super) fn sample(&self, sample: &ScrapeInputs<'_>) {
         let stats = sample.stats;
         set(&self.free_bytes, sample.free_bytes);
         set(&self.is_full, u64::from(sample.is_storage_full));
@@ -55,13 +54,13 @@ impl StoreMetrics {
         set(&self.tail_cache_bytes, stats.tail_cache_bytes());
         set(&self.queued_bytes, stats.queued_bytes());
         set(&self.since_snapshot_bytes, stats.log_bytes_since_snapshot());
-        count(&self.appended_entries, stats.appended_entries());
-        count(&self.flushed_entries, stats.flushed_entries());
-        count(&self.synced_batches, stats.synced_batches());
+        set_counter(&self.appended_entries, stats.appended_entries());
+        set_counter(&self.flushed_entries, stats.flushed_entries());
+        set_counter(&self.synced_batches, stats.synced_batches());
     }
 }
 
 /// The store counts for itself; the counter shows what it has counted.
-fn count(counter: &Counter, total: u64) {
+fn set_counter(counter: &Counter, total: u64) {
     counter.inner().store(total, Ordering::Relaxed);
 }

@@ -2,34 +2,34 @@
 
 use confman_core::webhook::DeliveryResult;
 
-use super::register::{Counters, Level, Register, set};
+use super::register::{CounterVec, IntGauge, RegistryBuilder, set};
 
 pub(super) struct WebhookMetrics {
-    attempts: Counters<1>,
-    pending_deliveries: Level,
-    failing_targets: Level,
-    rotation_due: Level,
+    attempts: CounterVec<1>,
+    pending_deliveries: IntGauge,
+    failing_targets: IntGauge,
+    rotation_due: IntGauge,
 }
 
 impl WebhookMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
-        let attempts = register.counters(
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
+        let attempts = builder.counter_vec(
             "webhook_attempts",
             ["result"],
             "Webhook delivery attempts by result: delivered, refused-3xx, refused-4xx, refused-5xx, or a cause.",
         );
-        attempts.expect(["delivered"]);
+        attempts.init(["delivered"]);
         Self {
             attempts,
-            pending_deliveries: register.level(
+            pending_deliveries: builder.gauge(
                 "webhook_pending_deliveries",
                 "On the leader: deliveries in the outbox. 0 elsewhere.",
             ),
-            failing_targets: register.level(
+            failing_targets: builder.gauge(
                 "webhook_failing_targets",
                 "On the leader: webhook targets whose last attempt failed. 0 elsewhere.",
             ),
-            rotation_due: register.level(
+            rotation_due: builder.gauge(
                 "rotation_due_keys",
                 "Live values that are overdue for rotation, as of the last hourly check.",
             ),
@@ -40,7 +40,7 @@ impl WebhookMetrics {
 impl super::Metrics {
     /// Counts one attempt to deliver a webhook.
     pub fn webhook_attempt(&self, result: DeliveryResult) {
-        self.inner.webhooks.attempts.count([attempt_result(result)]);
+        self.inner.webhooks.attempts.inc([result_label(result)]);
     }
 
     /// Sets how many deliveries wait, and how many targets fail.
@@ -55,7 +55,7 @@ impl super::Metrics {
     }
 }
 
-fn attempt_result(result: DeliveryResult) -> &'static str {
+fn result_label(result: DeliveryResult) -> &'static str {
     match result {
         DeliveryResult::Delivered { .. } => "delivered",
         DeliveryResult::Refused { status: 300..=399, .. } => "refused-3xx",

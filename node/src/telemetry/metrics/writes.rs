@@ -11,10 +11,10 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 
-use super::register::{Counters, Latencies, Level, Register, set};
+use super::register::{CounterVec, HistogramVec, IntGauge, RegistryBuilder, set};
 
 /// Longest name of a variant that becomes a label.
-const NAME_BYTES: usize = 64;
+const MAX_LABEL_BYTES: usize = 64;
 const NO_LEADER: &str = "no-leader";
 const OVERLOADED: &str = "overloaded";
 const STORAGE_FULL: &str = "storage-full";
@@ -23,66 +23,66 @@ const OUTCOME_UNKNOWN: &str = "outcome-unknown";
 const CAUSES: [&str; 5] = [NO_LEADER, OVERLOADED, STORAGE_FULL, UNAUTHORIZED, OUTCOME_UNKNOWN];
 
 pub(super) struct WriteMetrics {
-    proposals: Counters<2>,
-    faults: Counters<1>,
-    refusals: Family<[(&'static str, String); 1], Counter>,
-    propose: Latencies<1>,
+    proposals: CounterVec<2>,
+    faults: CounterVec<1>,
+    rejections: Family<[(&'static str, String); 1], Counter>,
+    propose: HistogramVec<1>,
     forward: Histogram,
     commit: Histogram,
-    apply: Latencies<1>,
+    apply: HistogramVec<1>,
     batch: Histogram,
     audit_events: Family<[(&'static str, String); 1], Counter>,
-    in_flight: Level,
-    limit: Level,
+    in_flight: IntGauge,
+    limit: IntGauge,
 }
 
 impl WriteMetrics {
-    pub(super) fn new(register: &mut Register) -> Self {
-        let faults = register.counters("proposal_faults", ["cause"], "Failed or timed-out writes, by cause.");
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
+        let faults = builder.counter_vec("proposal_faults", ["cause"], "Failed or timed-out writes, by cause.");
         for cause in CAUSES {
-            faults.expect([cause]);
+            faults.init([cause]);
         }
         Self {
             faults,
-            proposals: register.counters(
+            proposals: builder.counter_vec(
                 "proposals",
                 ["command", "result"],
                 "Writes submitted to this node, by result: accepted, refused (by a rule) or fault (failed).",
             ),
-            refusals: register.variants(
+            rejections: builder.variant_counter(
                 "proposal_refusals",
                 "rejection",
                 "Writes rejected by a rule, by reason.",
             ),
-            propose: register.latencies(
+            propose: builder.histogram_vec(
                 "propose_duration",
                 ["command"],
                 "Write latency, including waiting for a leader and forwarding.",
             ),
-            forward: register.latency("forward_duration", "Latency of writes forwarded to the leader."),
-            commit: register.latency(
+            forward: builder.histogram("forward_duration", "Latency of writes forwarded to the leader."),
+            commit: builder.histogram(
                 "raft_commit_duration",
                 "On the leader: commit latency, from proposing an entry until apply begins.",
             ),
-            apply: register.latencies(
+            apply: builder.histogram_vec(
                 "apply_duration",
                 ["command"],
                 "Time to apply one committed command, on every node.",
             ),
-            batch: register.latency(
+            batch: builder.histogram(
                 "apply_batch_duration",
                 "Time from the first command of a batch until the batch is written and visible.",
             ),
-            audit_events: register.variants(
+            audit_events: builder.variant_counter(
                 "audit_events",
                 "action",
                 "Audit events that this node has applied since it started.",
             ),
-            in_flight: register.level(
+            in_flight: builder.gauge(
                 "writes_in_flight",
                 "Writes waiting to commit; at the limit new ones are rejected.",
             ),
-            limit: register.level("writes_limit", "Maximum writes waiting to commit."),
+            limit: builder.gauge("writes_limit", "Maximum writes waiting to commit."),
         }
     }
 
@@ -94,54 +94,54 @@ impl WriteMetrics {
 
 impl super::Metrics {
     /// Counts one command of a caller of this node; gives the word for what came of it.
-    pub fn proposed(
+    pub fn record_proposal(
         &self,
         command: &'static str,
         result: &Result<WriteResult, ProposeError>,
-        took: Duration,
+        elapsed: Duration,
     ) -> &'static str {
-        let word = match result {
+        let label = match result {
             Ok(WriteResult { verdict: Ok(_), .. }) => "accepted",
             Ok(WriteResult {
                 verdict: Err(rejection),
                 ..
             }) => {
                 let name = variant_name(rejection);
-                self.inner.writes.refusals.get_or_create(&[("rejection", name)]).inc();
+                self.inner.writes.rejections.get_or_create(&[("rejection", name)]).inc();
                 "refused"
             }
             Err(error) => {
-                self.inner.writes.faults.count([cause(error)]);
+                self.inner.writes.faults.inc([cause_label(error)]);
                 "fault"
             }
         };
-        self.inner.writes.proposals.count([command, word]);
-        self.inner.writes.propose.observe([command], took);
-        word
+        self.inner.writes.proposals.inc([command, label]);
+        self.inner.writes.propose.observe([command], elapsed);
+        label
     }
 
     /// A forwarded write was answered.
-    pub(crate) fn forwarded(&self, took: Duration) {
-        self.inner.writes.forward.observe(took.as_secs_f64());
+    pub(crate) fn record_forward(&self, elapsed: Duration) {
+        self.inner.writes.forward.observe(elapsed.as_secs_f64());
     }
 
     /// An entry that this leader offered was committed.
-    pub(crate) fn committed(&self, took: Duration) {
-        self.inner.writes.commit.observe(took.as_secs_f64());
+    pub(crate) fn record_commit(&self, elapsed: Duration) {
+        self.inner.writes.commit.observe(elapsed.as_secs_f64());
     }
 
     /// The rules have decided on a committed command.
-    pub(crate) fn applied(&self, command: &'static str, took: Duration) {
-        self.inner.writes.apply.observe([command], took);
+    pub(crate) fn record_apply(&self, command: &'static str, elapsed: Duration) {
+        self.inner.writes.apply.observe([command], elapsed);
     }
 
     /// A batch of commands was written.
-    pub(crate) fn applied_batch(&self, took: Duration) {
-        self.inner.writes.batch.observe(took.as_secs_f64());
+    pub(crate) fn record_apply_batch(&self, elapsed: Duration) {
+        self.inner.writes.batch.observe(elapsed.as_secs_f64());
     }
 
     /// An audit event was made.
-    pub(crate) fn audited(&self, action: AuditAction) {
+    pub(crate) fn record_audit_event(&self, action: AuditAction) {
         let labels = [("action", variant_name(&action))];
         self.inner.writes.audit_events.get_or_create(&labels).inc();
     }
@@ -152,7 +152,7 @@ pub fn command_name(command: &Command) -> &'static str {
     command.into()
 }
 
-fn cause(error: &ProposeError) -> &'static str {
+fn cause_label(error: &ProposeError) -> &'static str {
     match error {
         ProposeError::NoLeader => NO_LEADER,
         ProposeError::Overloaded => OVERLOADED,
@@ -163,22 +163,22 @@ fn cause(error: &ProposeError) -> &'static str {
 }
 
 /// Takes a name and refuses whatever follows it.
-struct Name(String);
+struct VariantNameWriter(String);
 
-impl fmt::Write for Name {
+impl fmt::Write for VariantNameWriter {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         let length = text.bytes().take_while(u8::is_ascii_alphanumeric).count();
-        let room = NAME_BYTES.saturating_sub(self.0.len());
-        self.0.push_str(&text[..length.min(room)]);
+        let remaining = MAX_LABEL_BYTES.saturating_sub(self.0.len());
+        self.0.push_str(&text[..length.min(remaining)]);
         if length < text.len() { Err(fmt::Error) } else { Ok(()) }
     }
 }
 
 /// Name of the variant and nothing of what it carries: as many names as the enum has variants.
-fn variant_name(of: &impl fmt::Debug) -> String {
-    let mut name = Name(String::new());
+fn variant_name(value: &impl fmt::Debug) -> String {
+    let mut name = VariantNameWriter(String::new());
     // The error only ends the writing early.
-    let _ = write!(name, "{of:?}");
+    let _ = write!(name, "{value:?}");
     name.0
 }
 
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rejection_is_counted_by_its_name_and_nothing_it_carries() {
+    fn variant_name_omits_fields() {
         let rejection = Rejection::InvalidField {
             field: "secret".to_owned(),
             detail: "hunter2".to_owned(),

@@ -23,14 +23,14 @@ async fn application() -> Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn showing_an_inherited_secret_to_a_new_subject_needs_a_second_admin() {
+async fn exposing_inherited_secret_needs_second_admin() {
     let tree = with_secret().await;
     let created = tree.create(&tree.child, role("viewer", "kim")).await;
     let read = async || tree.user("kim").get(&format!("/effective{}/pw", tree.child)).await;
     read().await.assert_status(404);
     tree.spring("kim").await.assert_status(404);
 
-    let request = tree.pending(&created).await;
+    let request = tree.pending_request(&created).await;
     assert_eq!(request["operation"], "Govern");
     assert_eq!(tree.namespace(&tree.child).await["path"], tree.child);
     tree.decide("ada", &request, "approve").await.assert_status(403);
@@ -39,7 +39,7 @@ async fn showing_an_inherited_secret_to_a_new_subject_needs_a_second_admin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn posting_a_deeper_namespace_below_a_secret_needs_a_second_admin_too() {
+async fn nested_namespace_below_secret_needs_second_admin() {
     let tree = with_secret().await;
     tree.create(&tree.child, json!({})).await.assert_status(200);
     let body = json!({"path": format!("{}/gap/leaf", tree.child), "settings": {"governance": role("editor", "kim")}});
@@ -47,7 +47,7 @@ async fn posting_a_deeper_namespace_below_a_secret_needs_a_second_admin_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_that_only_a_sibling_declares_needs_a_second_admin_too() {
+async fn secret_declared_by_sibling_needs_second_admin() {
     let tree = Tree::new(json!({}), encrypted("pw")).await;
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
     let created = tree
@@ -57,7 +57,7 @@ async fn a_secret_that_only_a_sibling_declares_needs_a_second_admin_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_that_shows_no_secret_to_a_new_subject_is_created_at_once() {
+async fn namespace_exposing_no_secret_is_created_immediately() {
     let tree = with_secret().await;
     let isolated = merged(role("viewer", "kim"), json!({"inherit": false}));
     let operator = json!({"roles": {"viewer": ["user:system:confman-courier"]}});
@@ -78,28 +78,28 @@ async fn a_namespace_that_shows_no_secret_to_a_new_subject_is_created_at_once() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spring_profile_with_its_own_publisher_needs_a_second_admin() {
+async fn spring_profile_with_new_publisher_needs_second_admin() {
     let tree = application().await;
     let created = tree.create(&tree.child, role("publisher", "kim")).await;
     let request = tree
         .open(&tree.child, json!({"key": "db.url", "value": "unreviewed"}))
         .await;
     tree.decide("kim", &request, "approve").await;
-    let served = tree.spring("app").await;
-    served.assert_status(200);
-    assert!(!served.text.contains("unreviewed"), "{}", served.text);
+    let effective = tree.spring("app").await;
+    effective.assert_status(200);
+    assert!(!effective.text.contains("unreviewed"), "{}", effective.text);
     created.assert_status(202);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spring_profile_that_does_not_inherit_needs_a_second_admin_too() {
+async fn isolated_spring_profile_needs_second_admin() {
     let tree = application().await;
     let isolated = merged(role("admin", "kim"), json!({"inherit": false}));
     tree.create(&tree.child, isolated).await.assert_status(202);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spring_profile_without_a_new_publisher_is_created_at_once() {
+async fn spring_profile_without_new_publisher_is_created_immediately() {
     let tree = application().await;
     for (name, governance) in [("edited", role("editor", "kim")), ("known", role("publisher", "pat"))] {
         let created = tree.create(&format!("{}/{name}", tree.parent), governance).await;

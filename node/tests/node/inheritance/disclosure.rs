@@ -5,7 +5,7 @@ use serde_json::json;
 use super::tree::{Tree, assert_rejected, encrypted, merged, reviewed, users, warnings};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_recreated_namespace_does_not_list_the_events_that_its_predecessor_inherited() {
+async fn recreated_namespace_hides_previously_inherited_events() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.write(&tree.parent, "k", json!("canary")).await.assert_status(200);
     let deleted = tree.user("ada").delete(&format!("/namespaces{}", tree.child)).await;
@@ -15,7 +15,7 @@ async fn a_recreated_namespace_does_not_list_the_events_that_its_predecessor_inh
     let audit = tree.user("kim").get(&format!("/audit{}?values=true", tree.child)).await;
     assert!(
         audit
-            .of_items("resource")
+            .item_fields("resource")
             .iter()
             .all(|it| it["namespace"] == tree.child)
     );
@@ -23,7 +23,7 @@ async fn a_recreated_namespace_does_not_list_the_events_that_its_predecessor_inh
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_admin_cannot_show_new_subjects_a_secret_that_was_stored_before_its_schema() {
+async fn exposing_secret_stored_before_schema_needs_approval() {
     let tree = Tree::parent(json!({})).await;
     tree.write(&tree.parent, "pw", json!("plain")).await.assert_status(200);
     tree.govern(&tree.parent, encrypted("pw")).await;
@@ -35,16 +35,16 @@ async fn one_admin_cannot_show_new_subjects_a_secret_that_was_stored_before_its_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn asking_to_inherit_does_not_show_the_parents_keys() {
+async fn inherit_request_does_not_reveal_parent_keys() {
     let isolated = json!({"inherit": false, "roles": {"admin": users(&["kim"])}});
     let tree = Tree::unprotected(merged(reviewed(3), isolated)).await;
     let written = tree.write(&tree.parent, "canary-key", json!("canary-value")).await;
     written.assert_status(200);
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
         .await;
     assert_eq!(warnings(&request), ["UnprotectedDescendant"]);
-    let seen = tree.user("kim").get(&super::tree::path(&request)).await;
+    let seen = tree.user("kim").get(&super::tree::request_path(&request)).await;
     seen.assert_status(200);
     assert!(!seen.text.contains("canary"), "{}", seen.text);
 }

@@ -4,7 +4,7 @@ use confman_api::problem::ProblemType;
 use serde_json::json;
 
 use super::tree::{
-    Tree, assert_rejected, assert_violates, changes, each, frozen, reviewed, schema, summaries, unfrozen,
+    Tree, assert_rejected, assert_violates, changes, field_values, frozen, reviewed, schema, summaries, unfrozen,
 };
 
 /// The parent's `db` is marked final and deleted, and the child has published its own.
@@ -17,7 +17,7 @@ async fn with_dormant_final(tree: Tree) -> Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_admin_cannot_override_a_frozen_child_with_a_dormant_final() {
+async fn dormant_final_cannot_override_frozen_child() {
     let tree = with_dormant_final(Tree::new(json!({}), reviewed(2)).await).await;
     tree.govern(&tree.child, frozen()).await;
     let path = format!("/config{}/db", tree.parent);
@@ -26,21 +26,21 @@ async fn one_admin_cannot_override_a_frozen_child_with_a_dormant_final() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writing_a_dormant_final_needs_approval_even_above_an_unreviewed_child() {
+async fn writing_dormant_final_above_unreviewed_child_needs_approval() {
     let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
     let written = tree.write(&tree.parent, "db", json!("unreviewed")).await;
     written.assert_problem(ProblemType::ApprovalRequired);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn writing_a_dormant_final_needs_approval_with_protection_off() {
+async fn writing_dormant_final_needs_approval_without_protection() {
     let tree = with_dormant_final(Tree::unprotected(reviewed(2)).await).await;
     let written = tree.write(&tree.parent, "db", json!("unreviewed")).await;
     written.assert_problem(ProblemType::ApprovalRequired);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_that_revives_a_final_needs_admins_of_the_namespace_and_its_parent() {
+async fn reviving_final_needs_namespace_and_parent_admins() {
     let tree = with_dormant_final(Tree::new(reviewed(1), json!({})).await).await;
     let request = tree.open(&tree.parent, changes(json!({"db": "new", "other": 1}))).await;
     let approved = tree.approve_by(&request, &["pat", "amy"]).await;
@@ -52,7 +52,7 @@ async fn a_request_that_revives_a_final_needs_admins_of_the_namespace_and_its_pa
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_needs_an_admin_if_the_child_overrides_during_review() {
+async fn child_override_during_review_requires_admin() {
     let tree = Tree::new(reviewed(1), json!({})).await;
     tree.publish(&tree.parent, json!({"db": "first"})).await;
     tree.set_final("db", true).await.assert_status(200);
@@ -65,23 +65,25 @@ async fn a_request_needs_an_admin_if_the_child_overrides_during_review() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_request_does_not_revive_a_final_over_a_later_override() {
+async fn held_request_cannot_revive_final_over_later_override() {
     let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), json!({})).await;
     let publish = async |namespace: &str, values| {
-        let request = tree.approved(namespace, changes(values)).await;
+        let request = tree.submit_and_approve(namespace, changes(values)).await;
         tree.decide("pat", &request, "publish").await.assert_status(200);
     };
     publish(&tree.parent, json!({"db": "first"})).await;
     tree.set_final("db", true).await.assert_status(200);
     publish(&tree.parent, json!({"db": null})).await;
-    let request = tree.approved(&tree.parent, changes(json!({"db": "new"}))).await;
+    let request = tree
+        .submit_and_approve(&tree.parent, changes(json!({"db": "new"})))
+        .await;
     publish(&tree.child, json!({"db": "reviewed"})).await;
     tree.decide("pat", &request, "publish").await.assert_status(409);
     assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn undoing_the_deletion_of_a_final_key_cannot_override_the_child() {
+async fn undoing_final_key_deletion_cannot_override_child() {
     let tree = Tree::new(reviewed(1), reviewed(2)).await;
     tree.publish(&tree.parent, json!({"db": "first"})).await;
     tree.set_final("db", true).await.assert_status(200);
@@ -92,11 +94,11 @@ async fn undoing_the_deletion_of_a_final_key_cannot_override_the_child() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_instant_rollback_that_revives_a_final_becomes_a_request() {
+async fn instant_rollback_reviving_final_becomes_request() {
     let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
     let workflow = json!({"requireApproval": false, "rollback": "instant"});
     tree.govern(&tree.parent, json!({"workflow": workflow})).await;
-    let request = tree.pending(&tree.roll_back(&tree.parent, "db", 1).await).await;
+    let request = tree.pending_request(&tree.roll_back(&tree.parent, "db", 1).await).await;
     assert_eq!(request["review"]["needsAdmin"], true);
     assert_eq!(request["operation"], "Rollback");
     assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
@@ -114,17 +116,17 @@ async fn marking_final_in_another_spring_spelling_needs_approval() {
         statuses.push(tree.set_final(key, true).await.status);
     }
     assert_eq!(statuses, [202, 202, 202, 200]);
-    let served = tree.spring("ada").await.json();
-    let first = &served["propertySources"][0]["source"];
+    let effective = tree.spring("ada").await.json();
+    let first = &effective["propertySources"][0]["source"];
     assert_eq!(
         json!([first["db.url"], first["pool.size"]]),
         json!(["reviewed", 5]),
-        "{served}"
+        "{effective}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviving_a_final_in_another_spring_spelling_needs_an_admin() {
+async fn reviving_final_in_another_spring_spelling_needs_admin() {
     let tree = Tree::new(json!({}), json!({})).await;
     let keys = ["DB.URL", "pool.size", "mail.host"];
     for key in keys {
@@ -143,7 +145,7 @@ async fn reviving_a_final_in_another_spring_spelling_needs_an_admin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_final_object_over_a_childs_property_needs_approval() {
+async fn final_object_over_child_property_needs_approval() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"pool.size": 5})).await;
     tree.publish(&tree.parent, json!({"pool": {"size": 50}})).await;
@@ -151,7 +153,7 @@ async fn a_final_object_over_a_childs_property_needs_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_final_key_that_overrides_nothing_needs_no_admin() {
+async fn final_key_overriding_nothing_needs_no_admin() {
     let tree = Tree::new(json!({}), json!({"inherit": false})).await;
     tree.publish(&tree.parent, json!({"db": "first"})).await;
     let own = format!("/config{}/db", tree.child);
@@ -162,7 +164,7 @@ async fn a_final_key_that_overrides_nothing_needs_no_admin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn marking_final_is_validated_against_the_childs_schema() {
+async fn marking_final_is_validated_against_child_schema() {
     let tree = Tree::new(json!({}), schema(json!({"properties": {"pool": {"maximum": 10}}}))).await;
     tree.publish(&tree.child, json!({"pool": 5})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
@@ -174,7 +176,7 @@ async fn marking_final_is_validated_again_on_approval() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"pool": 5})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
-    let request = tree.pending(&tree.set_final("pool", true).await).await;
+    let request = tree.pending_request(&tree.set_final("pool", true).await).await;
     let limit = schema(json!({"properties": {"pool": {"maximum": 10}}}));
     tree.govern(&tree.child, limit).await;
     assert_violates(&tree.decide("bob", &request, "approve").await, "maximum");
@@ -182,11 +184,11 @@ async fn marking_final_is_validated_again_on_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clearing_final_is_validated_against_the_value_that_it_reveals() {
+async fn clearing_final_validates_revealed_value() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"pool": 999})).await;
     tree.publish(&tree.parent, json!({"pool": 5})).await;
-    tree.enact(tree.set_final("pool", true).await).await;
+    tree.approve_if_pending(tree.set_final("pool", true).await).await;
     let limit = schema(json!({"properties": {"pool": {"maximum": 10}}}));
     tree.govern(&tree.child, limit).await;
     assert_violates(&tree.set_final("pool", false).await, "maximum");
@@ -194,18 +196,18 @@ async fn clearing_final_is_validated_against_the_value_that_it_reveals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn marking_final_needs_the_childs_approvals_and_waits_for_its_freeze() {
+async fn marking_final_respects_child_approvals_and_freeze() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.child, json!({"db": "reviewed"})).await;
     tree.publish(&tree.parent, json!({"db": "final"})).await;
     tree.govern(&tree.child, frozen()).await;
-    let request = tree.pending(&tree.set_final("db", true).await).await;
+    let request = tree.pending_request(&tree.set_final("db", true).await).await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
     let held = tree.approve_by(&request, &["pat"]).await;
     assert_eq!(held["review"]["waiting"]["reason"], "Frozen", "{held}");
     assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
     tree.govern(&tree.child, unfrozen()).await;
-    assert_eq!(tree.finished(&request).await["state"], "Published");
+    assert_eq!(tree.wait_finished(&request).await["state"], "Published");
     assert_eq!(tree.effective(&tree.child, "db").await, "final");
 }
 
@@ -214,7 +216,7 @@ async fn publishers_alone_cannot_approve_marking_final() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.child, json!({"db": "reviewed"})).await;
     tree.publish(&tree.parent, json!({"db": "final"})).await;
-    let request = tree.pending(&tree.set_final("db", true).await).await;
+    let request = tree.pending_request(&tree.set_final("db", true).await).await;
     for publisher in ["pat", "pam", "pia"] {
         tree.decide(publisher, &request, "approve").await;
     }
@@ -223,21 +225,24 @@ async fn publishers_alone_cannot_approve_marking_final() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_final_request_shows_its_effect_and_is_superseded_if_the_value_changes() {
+async fn final_request_is_superseded_when_value_changes() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"port": 443})).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
-    let request = tree.pending(&tree.set_final("port", true).await).await;
+    let request = tree.pending_request(&tree.set_final("port", true).await).await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
     let approved = tree.decide("bob", &request, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
     let effective = &request["review"]["effective"];
-    assert_eq!(each(effective, "namespace"), [&tree.child]);
-    assert_eq!(each(effective, "summary"), [format!("443 → 80 (from {})", tree.parent)]);
+    assert_eq!(field_values(effective, "namespace"), [&tree.child]);
+    assert_eq!(
+        field_values(effective, "summary"),
+        [format!("443 → 80 (from {})", tree.parent)]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviewers_see_what_a_final_value_replaces_and_reveals_in_descendants() {
+async fn review_shows_descendant_values_replaced_or_revealed() {
     let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
     let inherited = format!("\"new\" (from {})", tree.parent);
     let revival = tree.open(&tree.parent, changes(json!({"db": "new"}))).await;
@@ -253,11 +258,11 @@ async fn reviewers_see_what_a_final_value_replaces_and_reveals_in_descendants() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publishers_give_the_approvals_for_final_that_admins_are_too_few_for() {
+async fn publisher_approvals_count_towards_final_request() {
     let tree = Tree::new(json!({}), reviewed(3)).await;
     tree.publish(&tree.child, json!({"db": "reviewed"})).await;
     tree.write(&tree.parent, "db", json!("fixed")).await.assert_status(200);
-    let request = tree.pending(&tree.set_final("db", true).await).await;
+    let request = tree.pending_request(&tree.set_final("db", true).await).await;
     assert_eq!(request["review"]["needsAdmin"], true);
     let without_admin = tree.approve_by(&request, &["pat", "pam", "pia"]).await;
     assert_eq!(without_admin["state"], "PendingReview");

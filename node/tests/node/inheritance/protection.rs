@@ -4,33 +4,33 @@ use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
 use super::tree::{
-    Tree, assert_rejected, changes, each, frozen, merged, reviewed, scheduled, unfrozen, users, warnings,
+    Tree, assert_rejected, changes, field_values, frozen, merged, reviewed, scheduled, unfrozen, users, warnings,
 };
 
 #[tokio::test(flavor = "multi_thread")]
-async fn direct_writes_above_a_reviewed_child_are_refused_and_name_it() {
+async fn direct_write_above_reviewed_child_is_rejected() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
-    for refused in [
+    for rejected in [
         tree.write(&tree.parent, "port", json!(81)).await,
         tree.write(&tree.parent, "new", json!(1)).await,
         tree.delete(&tree.parent, "port").await,
     ] {
-        refused.assert_problem(ProblemType::ApprovalRequired);
-        assert!(refused.problem().detail.contains(&tree.child), "{}", refused.text);
+        rejected.assert_problem(ProblemType::ApprovalRequired);
+        assert!(rejected.problem().detail.contains(&tree.child), "{}", rejected.text);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_direct_write_above_a_frozen_child_is_refused_and_names_it() {
+async fn direct_write_above_frozen_child_is_rejected() {
     let tree = Tree::new(json!({}), frozen()).await;
-    let refused = tree.write(&tree.parent, "port", json!(81)).await;
-    assert_rejected(&refused, "frozen");
-    assert!(refused.problem().detail.contains(&tree.child), "{}", refused.text);
+    let rejected = tree.write(&tree.parent, "port", json!(81)).await;
+    assert_rejected(&rejected, "frozen");
+    assert!(rejected.problem().detail.contains(&tree.child), "{}", rejected.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_that_changes_no_protected_value_needs_no_approval() {
+async fn write_changing_no_protected_value_needs_no_approval() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     let isolated = merged(merged(reviewed(3), frozen()), json!({"inherit": false}));
     let created = tree.create(&format!("{}/isolated", tree.parent), isolated).await;
@@ -45,7 +45,7 @@ async fn a_write_that_changes_no_protected_value_needs_no_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_that_changes_only_the_origin_of_a_value_needs_no_approval() {
+async fn write_changing_only_origin_needs_no_approval() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let created = tree.create(&format!("{}/leaf", tree.child), reviewed(2)).await;
@@ -55,7 +55,7 @@ async fn a_write_that_changes_only_the_origin_of_a_value_needs_no_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_needs_the_approvals_of_the_strictest_affected_descendant() {
+async fn request_needs_approvals_of_strictest_affected_descendant() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     let strict = format!("{}/gap/strict", tree.parent);
     tree.create(&strict, reviewed(3)).await.assert_status(200);
@@ -71,7 +71,7 @@ async fn a_request_needs_the_approvals_of_the_strictest_affected_descendant() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_machine_needs_one_approval_more_than_the_child() {
+async fn api_key_request_needs_one_extra_approval() {
     let tree = Tree::new(json!({"roles": {"editor": ["key:reader"]}}), reviewed(2)).await;
     let body = json!({"namespace": tree.parent, "key": "port", "value": 80});
     let submitted = tree.cluster().api(0).post("/publish-requests", body).await;
@@ -79,7 +79,7 @@ async fn a_machine_needs_one_approval_more_than_the_child() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_created_during_review_raises_the_approvals() {
+async fn child_created_during_review_raises_required_approvals() {
     let tree = Tree::parent(json!({})).await;
     let request = tree.open(&tree.parent, changes(json!({"port": 80}))).await;
     tree.create(&tree.child, reviewed(2)).await.assert_status(200);
@@ -89,25 +89,29 @@ async fn a_child_created_during_review_raises_the_approvals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_request_is_not_published_once_a_child_needs_more_approvals() {
+async fn held_request_is_superseded_when_child_raises_approvals() {
     let tree = Tree::new(frozen(), json!({})).await;
-    let request = tree.approved(&tree.parent, changes(json!({"port": 80}))).await;
+    let request = tree
+        .submit_and_approve(&tree.parent, changes(json!({"port": 80})))
+        .await;
     tree.govern(&tree.child, reviewed(2)).await;
     tree.govern(&tree.parent, unfrozen()).await;
-    assert_eq!(tree.finished(&request).await["state"], "Superseded");
+    assert_eq!(tree.wait_finished(&request).await["state"], "Superseded");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn approved_and_scheduled_requests_wait_for_the_childs_freeze() {
+async fn approved_and_scheduled_requests_wait_for_child_freeze() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"overridden": 0})).await;
     tree.govern(&tree.child, frozen()).await;
-    let at_once = tree.approved(&tree.parent, changes(json!({"a": 1}))).await;
+    let at_once = tree.submit_and_approve(&tree.parent, changes(json!({"a": 1}))).await;
     assert_eq!(at_once["state"], "Approved");
-    let later = tree.approved(&tree.parent, scheduled(json!({"b": 1}))).await;
+    let later = tree.submit_and_approve(&tree.parent, scheduled(json!({"b": 1}))).await;
     // It is due after the other one, and does not affect the child.
-    let control = tree.approved(&tree.parent, scheduled(json!({"overridden": 1}))).await;
-    assert_eq!(tree.finished(&control).await["state"], "Published");
+    let control = tree
+        .submit_and_approve(&tree.parent, scheduled(json!({"overridden": 1})))
+        .await;
+    assert_eq!(tree.wait_finished(&control).await["state"], "Published");
     for request in [&at_once, &later] {
         let held = tree.read(request).await;
         assert_eq!(held["state"], "Approved");
@@ -115,19 +119,21 @@ async fn approved_and_scheduled_requests_wait_for_the_childs_freeze() {
     }
     tree.govern(&tree.child, unfrozen()).await;
     for request in [&at_once, &later] {
-        assert_eq!(tree.finished(request).await["state"], "Published");
+        assert_eq!(tree.wait_finished(request).await["state"], "Published");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn manual_publishing_is_refused_during_the_childs_freeze() {
+async fn manual_publish_is_rejected_during_child_freeze() {
     let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), frozen()).await;
-    let request = tree.approved(&tree.parent, changes(json!({"port": 80}))).await;
+    let request = tree
+        .submit_and_approve(&tree.parent, changes(json!({"port": 80})))
+        .await;
     assert_rejected(&tree.decide("pat", &request, "publish").await, "frozen");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn other_workflow_settings_of_a_child_do_not_bind_its_parent() {
+async fn other_child_workflow_settings_do_not_constrain_parent() {
     let workflow = json!({"publish": "manual", "warnings": "deny", "maxKeysPerRequest": 1});
     let tree = Tree::new(json!({}), json!({"workflow": workflow})).await;
     tree.publish(&tree.parent, json!({"a": 1, "broken.json": "{"})).await;
@@ -135,7 +141,7 @@ async fn other_workflow_settings_of_a_child_do_not_bind_its_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_instant_rollback_becomes_a_request_unless_the_child_allows_it() {
+async fn instant_rollback_becomes_request_unless_child_allows_it() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     for port in [80, 81] {
         tree.publish(&tree.parent, json!({"port": port})).await;
@@ -146,13 +152,15 @@ async fn an_instant_rollback_becomes_a_request_unless_the_child_allows_it() {
 
     let workflow = json!({"minApprovers": 2, "rollback": "reviewed"});
     tree.govern(&tree.child, json!({"workflow": workflow})).await;
-    let request = tree.pending(&tree.roll_back(&tree.parent, "port", 2).await).await;
+    let request = tree
+        .pending_request(&tree.roll_back(&tree.parent, "port", 2).await)
+        .await;
     assert_eq!(request["review"]["approvalsNeeded"], 2);
     assert_eq!(tree.effective(&tree.child, "port").await, 80);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_instant_rollback_does_not_pass_the_childs_freeze() {
+async fn instant_rollback_is_rejected_during_child_freeze() {
     let tree = Tree::new(json!({}), json!({})).await;
     for port in [80, 81] {
         tree.publish(&tree.parent, json!({"port": port})).await;
@@ -164,41 +172,41 @@ async fn an_instant_rollback_does_not_pass_the_childs_freeze() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changing_inherit_needs_the_namespaces_approvals_and_waits_for_a_freeze_below() {
+async fn changing_inherit_respects_approvals_and_descendant_freeze() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let leaf = format!("{}/leaf", tree.child);
     tree.create(&leaf, frozen()).await.assert_status(200);
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": false})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": false})).await)
         .await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
     let held = tree.approve_by(&request, &["amy"]).await;
     assert_eq!(held["review"]["waiting"]["reason"], "Frozen", "{held}");
     assert_eq!(tree.effective(&leaf, "port").await, 80);
     tree.govern(&leaf, unfrozen()).await;
-    assert_eq!(tree.finished(&request).await["state"], "Published");
+    assert_eq!(tree.wait_finished(&request).await["state"], "Published");
     assert_eq!(tree.effective(&leaf, "port").await, Value::Null);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn loosening_in_the_same_request_does_not_lower_the_approvals_for_inherit() {
+async fn loosening_in_same_request_keeps_inherit_approvals() {
     let tree = Tree::new(json!({}), merged(reviewed(2), json!({"inherit": false}))).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let both = json!({"inherit": true, "workflow": null});
-    let request = tree.pending(&tree.update(&tree.child, both).await).await;
+    let request = tree.pending_request(&tree.update(&tree.child, both).await).await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn protection_is_on_by_default_and_only_turning_it_off_needs_approval() {
+async fn protection_defaults_on_and_disabling_needs_approval() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     let effective = async || tree.namespace(&tree.child).await["effective"].take();
     let set = |is_on: bool| json!({"workflow": {"minApprovers": 2, "protectInherited": is_on}});
     assert_eq!(effective().await["protectInherited"], true);
     assert_eq!(effective().await["workflow"].get("protectInherited"), None);
 
-    let request = tree.pending(&tree.update(&tree.child, set(false)).await).await;
+    let request = tree.pending_request(&tree.update(&tree.child, set(false)).await).await;
     assert_eq!(effective().await["protectInherited"], true);
     tree.approve_by(&request, &["bob"]).await;
     assert_eq!(effective().await["protectInherited"], false);
@@ -210,14 +218,14 @@ async fn protection_is_on_by_default_and_only_turning_it_off_needs_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_cannot_turn_off_protection_that_its_parent_sets() {
+async fn child_cannot_disable_protection_set_by_parent() {
     let tree = Tree::new(json!({"workflow": {"protectInherited": true}}), json!({})).await;
     let off = json!({"workflow": {"protectInherited": false}});
     assert_rejected(&tree.update(&tree.child, off).await, "belowFloor");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_admin_cannot_turn_protection_off_by_inserting_a_namespace() {
+async fn inserting_namespace_cannot_disable_protection() {
     let tree = Tree::parent(json!({})).await;
     let leaf = format!("{}/leaf", tree.child);
     tree.create(&leaf, reviewed(2)).await.assert_status(200);
@@ -227,7 +235,7 @@ async fn one_admin_cannot_turn_protection_off_by_inserting_a_namespace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_protection_off_changes_above_pass_with_a_warning() {
+async fn change_above_unprotected_child_passes_with_warning() {
     let tree = Tree::unprotected(merged(reviewed(2), frozen())).await;
     let written = tree.write(&tree.parent, "port", json!(80)).await;
     written.assert_status(200);
@@ -250,22 +258,22 @@ async fn assert_audit_shows_inherited_changes(tree: Tree) {
         .await;
     tree.write(&tree.parent, "direct", json!(1)).await.assert_status(200);
     let audit = tree.user("kim").get(&format!("/audit{}", tree.child)).await;
-    let mut resources = audit.of_items("resource");
+    let mut resources = audit.item_fields("resource");
     resources.retain(|resource| resource["namespace"] == tree.parent);
     let resources = Value::from(resources);
-    let mut keys = each(&resources, "key");
+    let mut keys = field_values(&resources, "key");
     keys.sort_unstable();
     assert_eq!(keys, ["direct", "reviewed"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_childs_audit_shows_changes_of_inherited_values() {
+async fn child_audit_shows_inherited_changes() {
     let child = json!({"roles": {"viewer": users(&["kim"])}});
     assert_audit_shows_inherited_changes(Tree::new(json!({}), child).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_childs_audit_shows_changes_of_inherited_values_with_protection_off() {
+async fn child_audit_shows_inherited_changes_without_protection() {
     let child = merged(reviewed(2), json!({"roles": {"viewer": users(&["kim"])}}));
     assert_audit_shows_inherited_changes(Tree::unprotected(child).await).await;
 }

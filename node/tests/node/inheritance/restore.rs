@@ -14,7 +14,7 @@ async fn open_restore(tree: &Tree) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restore_is_superseded_by_a_change_of_other_keys() {
+async fn restore_is_superseded_when_other_keys_change() {
     let tree = Tree::parent(json!({})).await;
     let restore = open_restore(&tree).await;
     tree.publish(&tree.parent, json!({"b": 2, "c": 3})).await;
@@ -25,7 +25,7 @@ async fn a_restore_is_superseded_by_a_change_of_other_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restore_survives_changes_of_other_namespaces_and_a_freeze() {
+async fn restore_survives_freeze_and_changes_in_other_namespaces() {
     let tree = Tree::new(json!({}), json!({})).await;
     let restore = open_restore(&tree).await;
     assert!(restore["expectedRevision"].is_u64(), "{restore}");
@@ -33,11 +33,11 @@ async fn a_restore_survives_changes_of_other_namespaces_and_a_freeze() {
     tree.govern(&tree.parent, frozen()).await;
     tree.approve_by(&restore, &["pat"]).await;
     tree.govern(&tree.parent, unfrozen()).await;
-    assert_eq!(tree.finished(&restore).await["state"], "Published");
+    assert_eq!(tree.wait_finished(&restore).await["state"], "Published");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_set_with_an_outdated_expected_revision_is_refused() {
+async fn change_set_with_outdated_revision_is_rejected() {
     let tree = Tree::parent(json!({})).await;
     let revision = open_restore(&tree).await["expectedRevision"].take();
     let body = merged(changes(json!({"c": 3})), json!({"expectedRevision": revision}));
@@ -49,20 +49,20 @@ async fn a_change_set_with_an_outdated_expected_revision_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revert_is_refused_after_delete_write_delete() {
+async fn revert_is_rejected_after_delete_write_delete() {
     let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"a": "oldest"})).await;
     let first = tree.publish(&tree.parent, json!({"a": null})).await;
     tree.publish(&tree.parent, json!({"a": "newer"})).await;
     let second = tree.publish(&tree.parent, json!({"a": null})).await;
-    let refused = tree.submit(&tree.parent, json!({"reverts": first["id"]})).await;
-    refused.assert_status(409);
+    let rejected = tree.submit(&tree.parent, json!({"reverts": first["id"]})).await;
+    rejected.assert_status(409);
     tree.publish_body(&tree.parent, json!({"reverts": second["id"]})).await;
     assert_eq!(tree.effective(&tree.parent, "a").await, "newer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn expected_version_may_name_the_last_deletion() {
+async fn expected_version_may_name_last_deletion() {
     let tree = Tree::parent(json!({})).await;
     for value in [json!(1), Value::Null, json!(2), Value::Null] {
         tree.publish(&tree.parent, json!({"a": value})).await;
@@ -76,7 +76,7 @@ async fn expected_version_may_name_the_last_deletion() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reverts_and_restores_are_validated_against_the_child() {
+async fn revert_and_restore_are_validated_against_child_schema() {
     let tree = Tree::new(json!({}), json!({})).await;
     let first = tree.publish(&tree.parent, json!({"pool": 999})).await;
     let second = tree.publish(&tree.parent, json!({"pool": 5})).await;

@@ -3,7 +3,9 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
-use super::tree::{Tree, assert_rejected, changes, each, frozen, path, reviewed, summaries, unfrozen, users, warnings};
+use super::tree::{
+    Tree, assert_rejected, changes, field_values, frozen, request_path, reviewed, summaries, unfrozen, users, warnings,
+};
 
 /// The parent has port 80, and the child overrides it with 443.
 async fn with_override(child: Value) -> Tree {
@@ -14,7 +16,7 @@ async fn with_override(child: Value) -> Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_override_is_reviewed_as_a_replacement_of_the_inherited_value() {
+async fn override_is_shown_as_replacing_inherited_value() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"timeout": 30})).await;
     let body = json!({"key": "timeout", "value": 3});
@@ -41,7 +43,7 @@ async fn an_override_is_reviewed_as_a_replacement_of_the_inherited_value() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn deleting_an_override_shows_the_value_that_replaces_it() {
+async fn deleting_override_shows_revealed_value() {
     let tree = with_override(reviewed(2)).await;
     let request = tree.open(&tree.child, changes(json!({"port": null}))).await;
     let diff = json!([{"op": "replace", "path": "", "before": 443, "value": 80}]);
@@ -50,23 +52,23 @@ async fn deleting_an_override_shows_the_value_that_replaces_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_set_lists_only_keys_with_an_inherited_side() {
+async fn change_set_review_lists_only_keys_involving_inheritance() {
     let tree = with_override(json!({})).await;
     tree.publish(&tree.parent, json!({"motd": "x".repeat(2000)})).await;
     let values = json!({"motd": "hello", "own": 1, "port": null});
     let request = tree.open(&tree.child, changes(values)).await;
     let effective = &request["review"]["effective"];
-    assert_eq!(each(effective, "key"), ["motd", "port"]);
+    assert_eq!(field_values(effective, "key"), ["motd", "port"]);
     assert_eq!(effective[0]["before"].get("value"), None, "it is over 1 KiB");
     assert!(summaries(&request)[0].len() < 120, "{effective}");
     assert_eq!(
-        each(&request["review"]["diff"]["entries"], "op"),
+        field_values(&request["review"]["diff"]["entries"], "op"),
         ["replace", "add", "replace"]
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deletion_is_superseded_if_the_revealed_value_changes_between_approvals() {
+async fn deletion_is_superseded_when_revealed_value_changes() {
     let tree = with_override(reviewed(2)).await;
     let request = tree.open(&tree.child, changes(json!({"port": null}))).await;
     tree.approve_by(&request, &["pat"]).await;
@@ -81,7 +83,7 @@ async fn a_deletion_is_superseded_if_the_revealed_value_changes_between_approval
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deletion_is_superseded_if_a_value_appears_or_disappears_above() {
+async fn deletion_is_superseded_when_parent_key_appears_or_disappears() {
     let tree = with_override(json!({})).await;
     tree.publish(&tree.child, json!({"host": "own"})).await;
     let appears = tree.open(&tree.child, changes(json!({"host": null, "a": 1}))).await;
@@ -95,11 +97,13 @@ async fn a_deletion_is_superseded_if_a_value_appears_or_disappears_above() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollback_to_a_deletion_is_superseded_if_the_revealed_value_changes() {
+async fn rollback_to_deletion_is_superseded_when_revealed_value_changes() {
     let tree = with_override(reviewed(1)).await;
     tree.publish(&tree.child, json!({"port": null})).await;
     tree.publish(&tree.child, json!({"port": 444})).await;
-    let request = tree.pending(&tree.roll_back(&tree.child, "port", 2).await).await;
+    let request = tree
+        .pending_request(&tree.roll_back(&tree.child, "port", 2).await)
+        .await;
     tree.publish(&tree.parent, json!({"port": 81})).await;
     let approved = tree.decide("pam", &request, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
@@ -107,18 +111,20 @@ async fn a_rollback_to_a_deletion_is_superseded_if_the_revealed_value_changes() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_deletion_is_superseded_if_the_revealed_value_changes() {
+async fn held_deletion_is_superseded_when_revealed_value_changes() {
     let tree = with_override(reviewed(1)).await;
     tree.govern(&tree.child, frozen()).await;
-    let request = tree.approved(&tree.child, changes(json!({"port": null}))).await;
+    let request = tree
+        .submit_and_approve(&tree.child, changes(json!({"port": null})))
+        .await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
     tree.govern(&tree.child, unfrozen()).await;
-    assert_eq!(tree.finished(&request).await["state"], "Superseded");
+    assert_eq!(tree.wait_finished(&request).await["state"], "Superseded");
     assert_eq!(tree.effective(&tree.child, "port").await, 443);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changes_above_that_reveal_nothing_supersede_nothing() {
+async fn unrelated_parent_change_does_not_supersede_request() {
     let tree = with_override(json!({})).await;
     let request = tree
         .open(&tree.child, changes(json!({"port": null, "host": "own"})))
@@ -128,37 +134,40 @@ async fn changes_above_that_reveal_nothing_supersede_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn revealing_a_value_of_another_type_is_a_warning_that_deny_refuses() {
+async fn revealing_different_type_warns_and_deny_rejects() {
     let tree = with_override(json!({})).await;
     tree.publish(&tree.parent, json!({"port": "unseen"})).await;
     let planned = tree.dry_run(&tree.child, changes(json!({"port": null}))).await;
     assert_eq!(warnings(&planned.json()), ["TypeChanged"]);
     tree.govern(&tree.child, json!({"workflow": {"warnings": "deny"}}))
         .await;
-    let refused = tree.submit(&tree.child, changes(json!({"port": null}))).await;
-    assert_rejected(&refused, "warningsDenied");
+    let rejected = tree.submit(&tree.child, changes(json!({"port": null}))).await;
+    assert_rejected(&rejected, "warningsDenied");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn turning_inherit_on_shows_its_effect_and_is_superseded_if_that_changes() {
+async fn enabling_inherit_is_superseded_when_effect_changes() {
     let tree = Tree::new(json!({}), json!({"inherit": false})).await;
     let leaf = format!("{}/leaf", tree.child);
     tree.create(&leaf, json!({})).await.assert_status(200);
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
         .await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
     let approved = tree.decide("bob", &request, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
-    assert_eq!(each(&request["review"]["effective"], "namespace"), [&tree.child]);
+    assert_eq!(
+        field_values(&request["review"]["effective"], "namespace"),
+        [&tree.child]
+    );
     let impact = request["review"]["impact"]["namespaces"].as_array();
     assert!(impact.is_some_and(|all| all.contains(&json!(leaf))), "{request}");
     assert_eq!(summaries(&request)[0], format!("(none) → 80 (from {})", tree.parent));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requesting_inherit_does_not_disclose_the_values_of_an_unreadable_parent() {
+async fn inherit_request_hides_values_of_unreadable_parent() {
     let tree = Tree::new(
         json!({}),
         json!({"inherit": false, "roles": {"admin": users(&["kim"])}}),
@@ -166,10 +175,10 @@ async fn requesting_inherit_does_not_disclose_the_values_of_an_unreadable_parent
     .await;
     tree.publish(&tree.parent, json!({"plan": "confidential"})).await;
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
         .await;
     assert!(request.to_string().contains("confidential"), "{request}");
-    let read = tree.user("kim").get(&path(&request)).await;
+    let read = tree.user("kim").get(&request_path(&request)).await;
     read.assert_status(200);
     assert!(!read.text.contains("confidential"), "{}", read.text);
 }

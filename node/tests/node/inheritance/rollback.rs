@@ -14,7 +14,7 @@ async fn with_instant_rollback() -> Tree {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rolling_a_parent_back_to_an_unreviewed_version_needs_approval() {
+async fn parent_rollback_to_unreviewed_version_needs_approval() {
     let tree = with_instant_rollback().await;
     tree.publish(&tree.child, json!({"k": "own"})).await;
     let written = tree.write(&tree.parent, "k", json!("unreviewed")).await;
@@ -30,7 +30,7 @@ async fn rolling_a_parent_back_to_an_unreviewed_version_needs_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rolling_back_to_a_deletion_needs_approval_if_it_reveals_an_inherited_value() {
+async fn rollback_revealing_inherited_value_needs_approval() {
     let tree = with_instant_rollback().await;
     for value in [json!(1), json!(null), json!(3)] {
         tree.publish(&tree.child, json!({"k": value, "alone": value})).await;

@@ -3,7 +3,9 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
-use super::tree::{Tree, assert_violates, changes, each, frozen, merged, reviewed, scheduled, schema, unfrozen};
+use super::tree::{
+    Tree, assert_violates, changes, field_values, frozen, merged, reviewed, scheduled, schema, unfrozen,
+};
 
 fn small_pool() -> Value {
     schema(json!({"properties": {"pool": {"maximum": 10}}}))
@@ -25,23 +27,23 @@ fn immutable_region() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_parent_cannot_publish_what_the_childs_schema_forbids() {
+async fn parent_cannot_publish_value_violating_child_schema() {
     let tree = Tree::new(json!({"workflow": {"warnings": "deny"}}), small_pool()).await;
-    for refused in [
+    for rejected in [
         tree.submit(&tree.parent, json!({"key": "pool", "value": 999})).await,
         tree.submit(&tree.parent, changes(json!({"a": 1, "pool": 5000}))).await,
         tree.dry_run(&tree.parent, changes(json!({"pool": 999}))).await,
     ] {
-        assert_violates(&refused, "maximum");
-        let body = refused.json();
-        let messages = each(&body["violations"], "message");
+        assert_violates(&rejected, "maximum");
+        let body = rejected.json();
+        let messages = field_values(&body["violations"], "message");
         assert!(messages[0].starts_with(&format!("in {}: ", tree.child)), "{body}");
     }
     tree.publish(&tree.parent, json!({"pool": 10})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn direct_writes_and_rollbacks_are_validated_against_a_grandchild() {
+async fn direct_writes_and_rollbacks_respect_grandchild_schema() {
     let tree = Tree::new(json!({}), json!({})).await;
     for value in [999, 5] {
         tree.write(&tree.parent, "pool", json!(value)).await.assert_status(200);
@@ -57,22 +59,22 @@ async fn direct_writes_and_rollbacks_are_validated_against_a_grandchild() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_childs_schema_applies_with_protection_off() {
+async fn child_schema_applies_without_protection() {
     let tree = Tree::unprotected(merged(reviewed(2), small_pool())).await;
     assert_violates(&tree.write(&tree.parent, "pool", json!(11)).await, "maximum");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_lists_the_childs_violation_and_cannot_be_submitted() {
+async fn draft_violating_child_schema_cannot_be_submitted() {
     let tree = Tree::new(json!({}), small_pool()).await;
     let draft = tree.user("eve").put(&format!("/drafts{}/pool", tree.parent), 999).await;
     draft.assert_status(200);
     assert_violates(&tree.submit(&tree.parent, json!({"key": "pool"})).await, "maximum");
-    assert_eq!(each(&draft.json()["violations"], "keyword"), ["maximum"]);
+    assert_eq!(field_values(&draft.json()["violations"], "keyword"), ["maximum"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_that_overrides_or_does_not_inherit_does_not_constrain_its_parent() {
+async fn overriding_or_isolated_child_does_not_constrain_parent() {
     let tree = Tree::new(json!({}), small_pool()).await;
     let isolated = merged(small_pool(), json!({"inherit": false}));
     let created = tree.create(&format!("{}/isolated", tree.parent), isolated).await;
@@ -82,7 +84,7 @@ async fn a_child_that_overrides_or_does_not_inherit_does_not_constrain_its_paren
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn deleting_an_override_cannot_reveal_an_invalid_value() {
+async fn deleting_override_cannot_reveal_invalid_value() {
     let tree = Tree::new(json!({}), small_pool()).await;
     tree.publish(&tree.child, json!({"pool": 5})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
@@ -94,7 +96,7 @@ async fn deleting_an_override_cannot_reveal_an_invalid_value() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_parent_cannot_delete_a_key_that_the_child_requires() {
+async fn parent_cannot_delete_key_required_by_child() {
     let tree = Tree::new(json!({}), required_pool()).await;
     tree.publish(&tree.parent, json!({"pool": 5})).await;
     assert_violates(&tree.delete(&tree.parent, "pool").await, "required");
@@ -105,7 +107,7 @@ async fn a_parent_cannot_delete_a_key_that_the_child_requires() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cross_key_rule_counts_inherited_values() {
+async fn cross_key_rule_sees_inherited_values() {
     let tree = Tree::new(json!({}), no_debug_in_prod()).await;
     tree.publish(&tree.parent, json!({"env": "prod"})).await;
     assert_violates(
@@ -116,14 +118,14 @@ async fn a_cross_key_rule_counts_inherited_values() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_parents_own_cross_key_rule_is_checked_with_the_childs_values() {
+async fn parent_cross_key_rule_sees_child_values() {
     let tree = Tree::new(no_debug_in_prod(), json!({})).await;
     tree.publish(&tree.child, json!({"debug": true})).await;
     assert_violates(&tree.write(&tree.parent, "env", json!("prod")).await, "const");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_cannot_override_an_inherited_immutable_key() {
+async fn child_cannot_override_inherited_immutable_key() {
     let tree = Tree::new(immutable_region(), json!({})).await;
     tree.publish(&tree.parent, json!({"region": "eu"})).await;
     let written = tree.write(&tree.child, "region", json!("us")).await;
@@ -131,7 +133,7 @@ async fn a_child_cannot_override_an_inherited_immutable_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_parent_cannot_change_a_key_that_is_immutable_in_the_child() {
+async fn parent_cannot_change_key_immutable_in_child() {
     let tree = Tree::new(json!({}), immutable_region()).await;
     tree.publish(&tree.parent, json!({"region": "eu"})).await;
     let written = tree.write(&tree.parent, "region", json!("us")).await;
@@ -140,7 +142,7 @@ async fn a_parent_cannot_change_a_key_that_is_immutable_in_the_child() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_deprecated_in_the_child_can_be_written_only_in_the_parent() {
+async fn key_deprecated_in_child_stays_writable_in_parent() {
     let deprecated = schema(json!({"properties": {"old": {"x-confman-deprecated": "use new"}}}));
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"old": 0})).await;
@@ -152,18 +154,18 @@ async fn a_key_deprecated_in_the_child_can_be_written_only_in_the_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_schema_dry_run_reports_inherited_values() {
+async fn schema_dry_run_reports_inherited_values() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
     let path = format!("/namespaces{}:schema?dryRun=true", tree.child);
     let invalid = tree.user("ada").put(&path, small_pool()).await.json();
-    assert_eq!(each(&invalid["live"], "keyword"), ["maximum"]);
+    assert_eq!(field_values(&invalid["live"], "keyword"), ["maximum"]);
     let satisfied = tree.user("ada").put(&path, required_pool()).await.json();
     assert_eq!(satisfied["live"], json!([]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_existing_violation_blocks_neither_binding_nor_creation_nor_other_writes() {
+async fn existing_violation_does_not_block_unrelated_changes() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
     tree.update(&tree.child, small_pool()).await.assert_status(200);
@@ -175,7 +177,7 @@ async fn an_existing_violation_blocks_neither_binding_nor_creation_nor_other_wri
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_override_of_a_required_key_can_be_deleted_and_then_the_child() {
+async fn override_of_required_key_can_be_deleted() {
     let tree = Tree::new(schema(json!({"required": ["api-version"]})), json!({})).await;
     tree.publish(&tree.parent, json!({"api-version": "v1"})).await;
     tree.publish(&tree.child, json!({"api-version": "v2"})).await;
@@ -186,7 +188,7 @@ async fn an_override_of_a_required_key_can_be_deleted_and_then_the_child() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restore_removes_an_override_of_a_required_key() {
+async fn restore_removes_override_of_required_key() {
     let tree = Tree::new(schema(json!({"required": ["api-version"]})), json!({})).await;
     let first = tree.publish(&tree.parent, json!({"api-version": "v1"})).await;
     tree.publish(&tree.child, json!({"api-version": "v2"})).await;
@@ -196,26 +198,30 @@ async fn a_restore_removes_an_override_of_a_required_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn approval_and_manual_publishing_see_a_schema_bound_during_review() {
+async fn schema_bound_during_review_applies_at_publish() {
     let tree = Tree::new(reviewed(1), json!({})).await;
     let pending = tree.open(&tree.parent, changes(json!({"pool": 998}))).await;
     tree.govern(&tree.child, small_pool()).await;
     assert_violates(&tree.decide("pat", &pending, "approve").await, "maximum");
 
     let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), json!({})).await;
-    let approved = tree.approved(&tree.parent, changes(json!({"pool": 999}))).await;
+    let approved = tree
+        .submit_and_approve(&tree.parent, changes(json!({"pool": 999})))
+        .await;
     tree.govern(&tree.child, small_pool()).await;
     assert_violates(&tree.decide("pat", &approved, "publish").await, "maximum");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_due_schedule_that_violates_a_childs_schema_ends_without_naming_the_child() {
+async fn schedule_violating_child_schema_is_superseded_without_details() {
     // The freeze holds the request until the schema is bound, however slow the machine.
     let tree = Tree::new(frozen(), json!({})).await;
-    let request = tree.approved(&tree.parent, scheduled(json!({"pool": 999}))).await;
+    let request = tree
+        .submit_and_approve(&tree.parent, scheduled(json!({"pool": 999})))
+        .await;
     tree.govern(&tree.child, small_pool()).await;
     tree.govern(&tree.parent, unfrozen()).await;
-    let ended = tree.finished(&request).await;
+    let ended = tree.wait_finished(&request).await;
     assert_eq!(ended["state"], "Superseded");
     let cause = ended["steps"][2]["comment"].to_string();
     assert!(cause.contains("descendant-schema"), "{cause}");
@@ -223,22 +229,22 @@ async fn a_due_schedule_that_violates_a_childs_schema_ends_without_naming_the_ch
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn turning_inherit_on_cannot_reveal_an_invalid_value() {
+async fn enabling_inherit_cannot_reveal_invalid_value() {
     let tree = Tree::new(json!({}), merged(small_pool(), json!({"inherit": false}))).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
         .await;
     assert_violates(&tree.decide("bob", &request, "approve").await, "maximum");
     assert_eq!(tree.effective(&tree.child, "pool").await, Value::Null);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn turning_inherit_off_is_validated_with_the_schemas_that_remain() {
+async fn disabling_inherit_is_validated_against_remaining_schemas() {
     let tree = Tree::new(required_pool(), required_pool()).await;
     tree.publish(&tree.parent, json!({"pool": 5})).await;
     let request = tree
-        .pending(&tree.update(&tree.child, json!({"inherit": false})).await)
+        .pending_request(&tree.update(&tree.child, json!({"inherit": false})).await)
         .await;
     let approved = tree.decide("bob", &request, "approve").await;
     approved.assert_problem(ProblemType::ValidationFailed);

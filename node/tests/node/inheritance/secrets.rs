@@ -4,8 +4,10 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::tree::{Tree, assert_rejected, assert_violates, changes, each, encrypted, schema, summaries, warnings};
-use crate::http::Answer;
+use super::tree::{
+    Tree, assert_rejected, assert_violates, changes, encrypted, field_values, schema, summaries, warnings,
+};
+use crate::http::HttpResponse;
 
 fn is_stored(path: &Path, text: &str) -> bool {
     if let Ok(entries) = std::fs::read_dir(path) {
@@ -15,13 +17,13 @@ fn is_stored(path: &Path, text: &str) -> bool {
 }
 
 #[track_caller]
-fn assert_not_sealed(answer: &Answer) {
-    assert_rejected(answer, "notSealed");
-    assert!(!answer.text.contains("no sealing key"), "{}", answer.text);
+fn assert_rejected_as_unencrypted(response: &HttpResponse) {
+    assert_rejected(response, "notSealed");
+    assert!(!response.text.contains("no sealing key"), "{}", response.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_value_that_a_child_marks_encrypted_is_never_stored_in_plain_text() {
+async fn value_encrypted_by_child_schema_never_hits_disk_unencrypted() {
     let tree = Tree::new(json!({}), encrypted("pw")).await;
     let parent = &tree.parent;
     tree.write(parent, "pw", json!("hunter-direct"))
@@ -41,14 +43,14 @@ async fn a_value_that_a_child_marks_encrypted_is_never_stored_in_plain_text() {
     let overridden = tree.write(parent, "pw", json!("hunter-overridden")).await;
     overridden.assert_status(200);
 
-    let data = tree.cluster().data_folder(0);
+    let data = tree.cluster().data_dir(0);
     let mut plain = vec!["direct", "single", "set", "draft", "own", "overridden", "control"];
     plain.retain(|route| is_stored(&data, &format!("hunter-{route}")));
     assert_eq!(plain, ["control"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_value_that_a_child_marks_sensitive_is_masked_in_the_parent() {
+async fn value_sensitive_in_child_is_masked_in_parent() {
     let tree = Tree::new(
         json!({}),
         schema(json!({"properties": {"pin": {"x-confman-sensitive": true}}})),
@@ -62,7 +64,7 @@ async fn a_value_that_a_child_marks_sensitive_is_masked_in_the_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_in_a_descendant_is_an_advisory_warning() {
+async fn secret_in_descendant_warning_is_advisory() {
     let tree = Tree::new(json!({"workflow": {"warnings": "deny"}}), encrypted("pw")).await;
     let request = tree.open(&tree.parent, changes(json!({"pw": "x"}))).await;
     assert_eq!(warnings(&request), ["SecretInDescendant"]);
@@ -70,7 +72,7 @@ async fn a_secret_in_a_descendant_is_an_advisory_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_child_that_does_not_inherit_makes_no_key_secret() {
+async fn isolated_child_makes_no_parent_key_secret() {
     let tree = Tree::new(json!({}), json!({"inherit": false})).await;
     tree.govern(&tree.child, encrypted("pw")).await;
     assert_eq!(
@@ -80,7 +82,7 @@ async fn a_child_that_does_not_inherit_makes_no_key_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_review_never_shows_an_inherited_secret() {
+async fn review_never_shows_inherited_secret() {
     let tree = Tree::new(encrypted("pw"), json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "swordfish-parent"})).await;
     let added = tree.publish(&tree.child, json!({"pw": "swordfish-child"})).await;
@@ -95,7 +97,7 @@ async fn a_review_never_shows_an_inherited_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn deleting_an_override_cannot_reveal_a_plain_value_of_a_secret() {
+async fn deleting_override_cannot_reveal_plaintext_secret() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "plain"})).await;
     tree.govern(&tree.child, encrypted("pw")).await;
@@ -104,29 +106,29 @@ async fn deleting_an_override_cannot_reveal_a_plain_value_of_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_dry_run_reports_plain_values_of_a_key_that_becomes_encrypted() {
+async fn schema_dry_run_reports_plaintext_of_encrypted_key() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
     for namespace in [&tree.parent, &tree.child] {
         let path = format!("/namespaces{namespace}:schema?dryRun=true");
         let report = tree.user("ada").put(&path, encrypted("pw")).await;
-        assert_eq!(each(&report.json()["live"], "keyword"), ["x-confman-encrypted"]);
+        assert_eq!(field_values(&report.json()["live"], "keyword"), ["x-confman-encrypted"]);
         assert!(report.text.contains("version"), "{}", report.text);
         assert!(!report.text.contains("swordfish"), "{}", report.text);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn binding_a_schema_warns_of_plain_values_until_they_are_replaced() {
+async fn binding_schema_warns_until_plaintext_is_replaced() {
     let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
     let created = tree.create(&tree.child, encrypted("pw")).await;
     let path = format!("/namespaces{}:schema", tree.parent);
     let bound = tree.user("ada").put(&path, encrypted("pw")).await;
-    for answer in [created, bound] {
-        answer.assert_status(200);
-        assert_eq!(warnings(&answer.json()), ["PlainSecret"]);
-        assert!(!answer.text.contains("swordfish"), "{}", answer.text);
+    for response in [created, bound] {
+        response.assert_status(200);
+        assert_eq!(warnings(&response.json()), ["PlainSecret"]);
+        assert!(!response.text.contains("swordfish"), "{}", response.text);
     }
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
     let report = tree
@@ -137,7 +139,7 @@ async fn binding_a_schema_warns_of_plain_values_until_they_are_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_from_before_a_key_was_secret_are_refused_with_the_real_cause() {
+async fn old_plaintext_values_are_rejected_as_unencrypted() {
     let tree = Tree::parent(json!({})).await;
     let parent = &tree.parent;
     tree.publish(parent, json!({"rolled": "old", "undone": "old"})).await;
@@ -149,27 +151,27 @@ async fn values_from_before_a_key_was_secret_are_refused_with_the_real_cause() {
     tree.govern(parent, all_secret).await;
     tree.publish(parent, json!({"rolled": "new"})).await;
 
-    assert_not_sealed(&tree.decide("pat", &older, "approve").await);
-    assert_not_sealed(&tree.submit(parent, json!({"key": "drafted"})).await);
-    assert_not_sealed(&tree.roll_back(parent, "rolled", 1).await);
-    assert_not_sealed(&tree.undo(&undoable).await);
+    assert_rejected_as_unencrypted(&tree.decide("pat", &older, "approve").await);
+    assert_rejected_as_unencrypted(&tree.submit(parent, json!({"key": "drafted"})).await);
+    assert_rejected_as_unencrypted(&tree.roll_back(parent, "rolled", 1).await);
+    assert_rejected_as_unencrypted(&tree.undo(&undoable).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn plain_values_are_not_published_once_a_child_marks_them_encrypted() {
+async fn plaintext_is_rejected_once_child_marks_key_encrypted() {
     let tree = Tree::new(json!({}), json!({})).await;
     let parent = &tree.parent;
     tree.publish(parent, json!({"pw": "old"})).await;
     let undoable = tree.publish_undoable(parent, json!({"pw": "new"})).await;
     let older = tree.open(parent, changes(json!({"pw": "newer"}))).await;
     tree.govern(&tree.child, encrypted("pw")).await;
-    assert_not_sealed(&tree.roll_back(parent, "pw", 1).await);
-    assert_not_sealed(&tree.undo(&undoable).await);
-    assert_not_sealed(&tree.decide("pat", &older, "approve").await);
+    assert_rejected_as_unencrypted(&tree.roll_back(parent, "pw", 1).await);
+    assert_rejected_as_unencrypted(&tree.undo(&undoable).await);
+    assert_rejected_as_unencrypted(&tree.decide("pat", &older, "approve").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_direct_write_warns_that_a_child_makes_the_key_a_secret() {
+async fn direct_write_warns_when_child_makes_key_secret() {
     let tree = Tree::new(json!({}), encrypted("url")).await;
     let written = tree.write(&tree.parent, "url", json!("https://db")).await;
     written.assert_status(200);

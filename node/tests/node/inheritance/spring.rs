@@ -3,11 +3,11 @@
 use confman_api::problem::ProblemType;
 use serde_json::json;
 
-use super::tree::{Tree, changes, each, frozen, reviewed, unfrozen, warnings};
+use super::tree::{Tree, changes, field_values, frozen, reviewed, unfrozen, warnings};
 use crate::wait::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_property_that_spring_merges_into_an_override_needs_the_childs_approvals() {
+async fn property_merged_by_spring_needs_child_approvals() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     let values = |size: u8| json!({"pool": {"size": size}, "application.yml": format!("port: {size}\n")});
     tree.publish(&tree.parent, values(1)).await;
@@ -36,25 +36,25 @@ async fn a_property_that_spring_merges_into_an_override_needs_the_childs_approva
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_spelling_below_a_final_key_gets_a_warning() {
+async fn other_spelling_below_final_key_gets_warning() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"DB.URL": "fixed"})).await;
     tree.set_final("DB.URL", true).await.assert_status(200);
-    let asked = changes(json!({"db.url": "ignored", "db.user": "used"}));
-    let request = tree.open(&tree.child, asked).await;
+    let body = changes(json!({"db.url": "ignored", "db.user": "used"}));
+    let request = tree.open(&tree.child, body).await;
     assert_eq!(warnings(&request), ["OverriddenByFinal"]);
-    assert_eq!(each(&request["warnings"], "key"), ["db.url"]);
+    assert_eq!(field_values(&request["warnings"], "key"), ["db.url"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_held_final_shows_and_waits_for_a_freeze_that_only_another_spelling_reaches() {
+async fn held_final_waits_for_freeze_via_other_spelling() {
     let tree = Tree::new(json!({}), json!({})).await;
     let later = format!("{}/later", tree.parent);
     tree.create(&later, json!({})).await.assert_status(200);
     tree.publish(&tree.parent, json!({"DB.URL": "fixed"})).await;
     tree.publish(&tree.child, json!({"db.url": "own"})).await;
     tree.govern(&tree.child, frozen()).await;
-    let request = tree.pending(&tree.set_final("DB.URL", true).await).await;
+    let request = tree.pending_request(&tree.set_final("DB.URL", true).await).await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "Approved");
 
     tree.publish(&later, json!({"db.url": "own"})).await;
@@ -67,5 +67,5 @@ async fn a_held_final_shows_and_waits_for_a_freeze_that_only_another_spelling_re
     })
     .await;
     tree.govern(&later, unfrozen()).await;
-    assert_eq!(tree.finished(&request).await["state"], "Published");
+    assert_eq!(tree.wait_finished(&request).await["state"], "Published");
 }

@@ -14,15 +14,15 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Api, Call};
-use crate::identity::{Tokens, cluster_of};
+use crate::http::{ApiClient, HttpRequest, HttpResponse};
+use crate::identity::{TokenIssuer, cluster_with_settings};
 use crate::wait::eventually;
 
-static NODE: Mutex<Weak<(Tokens, Cluster)>> = Mutex::const_new(Weak::new());
-static TREES: AtomicU32 = AtomicU32::new(0);
+static SHARED_NODE: Mutex<Weak<(TokenIssuer, Cluster)>> = Mutex::const_new(Weak::new());
+static NEXT_TREE_ID: AtomicU32 = AtomicU32::new(0);
 
 pub(super) struct Tree {
-    node: Arc<(Tokens, Cluster)>,
+    node: Arc<(TokenIssuer, Cluster)>,
     pub(super) parent: String,
     pub(super) child: String,
 }
@@ -30,17 +30,17 @@ pub(super) struct Tree {
 impl Tree {
     /// Creates the parent only.
     pub(super) async fn parent(governance: Value) -> Self {
-        let mut shared = NODE.lock().await;
+        let mut shared = SHARED_NODE.lock().await;
         let node = if let Some(node) = shared.upgrade() {
             node
         } else {
-            let tokens = Tokens::new();
-            let cluster = cluster_of(&tokens, Settings::nodes(1).direct_writes()).await;
+            let tokens = TokenIssuer::new();
+            let cluster = cluster_with_settings(&tokens, Settings::nodes(1).direct_writes()).await;
             Arc::new((tokens, cluster))
         };
         *shared = Arc::downgrade(&node);
         drop(shared);
-        let parent = format!("/tree{}", TREES.fetch_add(1, Ordering::Relaxed));
+        let parent = format!("/tree{}", NEXT_TREE_ID.fetch_add(1, Ordering::Relaxed));
         let child = format!("{parent}/child");
         let tree = Self { node, parent, child };
         let roles = json!({"roles": {
@@ -73,11 +73,11 @@ impl Tree {
         &self.node.1
     }
 
-    pub(super) fn user(&self, name: &str) -> Api {
+    pub(super) fn user(&self, name: &str) -> ApiClient {
         self.node.0.api(self.cluster(), name)
     }
 
-    pub(super) async fn create(&self, path: &str, governance: Value) -> Answer {
+    pub(super) async fn create(&self, path: &str, governance: Value) -> HttpResponse {
         let body = json!({"governance": governance});
         self.user("ada").put(&format!("/namespaces{path}"), body).await
     }
@@ -87,87 +87,89 @@ impl Tree {
     }
 
     /// Ada submits new values for some governance fields.
-    pub(super) async fn update(&self, path: &str, fields: Value) -> Answer {
-        let present = self.namespace(path).await["settings"]["governance"].take();
-        self.create(path, merged(present, fields)).await
+    pub(super) async fn update(&self, path: &str, fields: Value) -> HttpResponse {
+        let current = self.namespace(path).await["settings"]["governance"].take();
+        self.create(path, merged(current, fields)).await
     }
 
     /// Changes governance fields, with the admins' approvals where they are needed.
     pub(super) async fn govern(&self, path: &str, fields: Value) {
-        self.enact(self.update(path, fields).await).await;
+        self.approve_if_pending(self.update(path, fields).await).await;
     }
 
     /// Ada sets or clears `final` on a key of the parent.
-    pub(super) async fn set_final(&self, key: &str, is_final: bool) -> Answer {
+    pub(super) async fn set_final(&self, key: &str, is_final: bool) -> HttpResponse {
         let path = format!("/config{}/{key}:meta", self.parent);
         self.user("ada").patch(&path, json!({"final": is_final})).await
     }
 
-    pub(super) async fn enact(&self, answer: Answer) {
-        if answer.status != 200 {
-            let request = self.pending(&answer).await;
+    pub(super) async fn approve_if_pending(&self, response: HttpResponse) {
+        if response.status != 200 {
+            let request = self.pending_request(&response).await;
             let decided = self.approve_by(&request, &["bob", "amy", "abe"]).await;
             assert_eq!(decided["state"], "Published", "{decided}");
         }
     }
 
     /// The request that a 202 names.
-    pub(super) async fn pending(&self, answer: &Answer) -> Value {
-        answer.assert_status(202);
-        let body = answer.json();
+    pub(super) async fn pending_request(&self, response: &HttpResponse) -> Value {
+        response.assert_status(202);
+        let body = response.json();
         self.read(&json!({"id": body.get("requestId").unwrap_or(&body["id"])}))
             .await
     }
 
     pub(super) async fn read(&self, request: &Value) -> Value {
-        let answer = self.user("ada").get(&path(request)).await;
-        answer.assert_status(200);
-        answer.json()
+        let response = self.user("ada").get(&request_path(request)).await;
+        response.assert_status(200);
+        response.json()
     }
 
     /// Pat writes directly.
-    pub(super) async fn write(&self, namespace: &str, key: &str, value: Value) -> Answer {
+    pub(super) async fn write(&self, namespace: &str, key: &str, value: Value) -> HttpResponse {
         self.user("pat").put(&format!("/config{namespace}/{key}"), value).await
     }
 
-    pub(super) async fn delete(&self, namespace: &str, key: &str) -> Answer {
+    pub(super) async fn delete(&self, namespace: &str, key: &str) -> HttpResponse {
         self.user("pat").delete(&format!("/config{namespace}/{key}")).await
     }
 
-    pub(super) async fn roll_back(&self, namespace: &str, key: &str, version: u64) -> Answer {
+    pub(super) async fn roll_back(&self, namespace: &str, key: &str, version: u64) -> HttpResponse {
         let path = format!("/rollback{namespace}/{key}");
         self.user("pat").post(&path, json!({"toVersion": version})).await
     }
 
     /// Eve submits `body`.
-    pub(super) async fn submit(&self, namespace: &str, body: Value) -> Answer {
+    pub(super) async fn submit(&self, namespace: &str, body: Value) -> HttpResponse {
         let body = merged(json!({"namespace": namespace}), body);
         self.user("eve").post("/publish-requests", body).await
     }
 
-    pub(super) async fn dry_run(&self, namespace: &str, body: Value) -> Answer {
+    pub(super) async fn dry_run(&self, namespace: &str, body: Value) -> HttpResponse {
         let body = merged(json!({"namespace": namespace}), body);
         self.user("eve").post("/publish-requests?dryRun=true", body).await
     }
 
     /// Submits `body`, and returns the request with its review.
     pub(super) async fn open(&self, namespace: &str, body: Value) -> Value {
-        let answer = self.submit(namespace, body).await;
-        answer.assert_status(201);
-        self.read(&answer.json()).await
+        let response = self.submit(namespace, body).await;
+        response.assert_status(201);
+        self.read(&response.json()).await
     }
 
-    pub(super) async fn decide(&self, name: &str, request: &Value, action: &str) -> Answer {
+    pub(super) async fn decide(&self, name: &str, request: &Value, action: &str) -> HttpResponse {
         let body = json!({"digest": request["digest"]});
-        self.user(name).post(&format!("{}/{action}", path(request)), body).await
+        self.user(name)
+            .post(&format!("{}/{action}", request_path(request)), body)
+            .await
     }
 
     /// Approves by one person after the other while the request is pending.
     pub(super) async fn approve_by(&self, request: &Value, names: &[&str]) -> Value {
         for name in names {
-            let answer = self.decide(name, request, "approve").await;
-            answer.assert_status(200);
-            if answer.json()["state"] != "PendingReview" {
+            let response = self.decide(name, request, "approve").await;
+            response.assert_status(200);
+            if response.json()["state"] != "PendingReview" {
                 break;
             }
         }
@@ -175,13 +177,13 @@ impl Tree {
     }
 
     /// Submits `body` and has publishers approve it.
-    pub(super) async fn approved(&self, namespace: &str, body: Value) -> Value {
+    pub(super) async fn submit_and_approve(&self, namespace: &str, body: Value) -> Value {
         let request = self.open(namespace, body).await;
         self.approve_by(&request, &["pat", "pam", "pia"]).await
     }
 
     pub(super) async fn publish_body(&self, namespace: &str, body: Value) -> Value {
-        let request = self.approved(namespace, body).await;
+        let request = self.submit_and_approve(namespace, body).await;
         assert_eq!(request["state"], "Published", "{request}");
         request
     }
@@ -195,12 +197,12 @@ impl Tree {
     }
 
     /// Eve, the requester, undoes alone.
-    pub(super) async fn undo(&self, request: &Value) -> Answer {
+    pub(super) async fn undo(&self, request: &Value) -> HttpResponse {
         self.decide("eve", request, "undo").await
     }
 
     /// Waits until the request is neither pending nor held.
-    pub(super) async fn finished(&self, request: &Value) -> Value {
+    pub(super) async fn wait_finished(&self, request: &Value) -> Value {
         eventually("the request is finished", async || {
             let found = self.read(request).await;
             let is_open = found["state"] == "Approved" || found["state"] == "PendingReview";
@@ -211,25 +213,25 @@ impl Tree {
 
     /// The value of `key` in the effective view; null if there is none.
     pub(super) async fn effective(&self, namespace: &str, key: &str) -> Value {
-        let answer = self.user("ada").get(&format!("/effective{namespace}/{key}")).await;
-        if answer.status == 404 {
+        let response = self.user("ada").get(&format!("/effective{namespace}/{key}")).await;
+        if response.status == 404 {
             return Value::Null;
         }
-        answer.assert_status(200);
-        answer.json()["value"].take()
+        response.assert_status(200);
+        response.json()["value"].take()
     }
 
     /// What Spring serves to `name` for the parent as the application and the child as its profile.
-    pub(super) async fn spring(&self, name: &str) -> Answer {
+    pub(super) async fn spring(&self, name: &str) -> HttpResponse {
         let url = format!("http://{}/spring/-{}", self.cluster().http_address(0), self.child);
         let token = self.node.0.token(json!({"sub": name}));
-        Call::new(Method::GET, url, None)
+        HttpRequest::new(Method::GET, url, None)
             .header("authorization", format!("Bearer {token}"))
             .await
     }
 }
 
-pub(super) fn path(request: &Value) -> String {
+pub(super) fn request_path(request: &Value) -> String {
     format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
 }
 
@@ -287,28 +289,28 @@ pub(super) fn encrypted(key: &str) -> Value {
 }
 
 /// One member of each item of a list that may be absent.
-pub(super) fn each<'a>(list: &'a Value, member: &str) -> Vec<&'a str> {
+pub(super) fn field_values<'a>(list: &'a Value, member: &str) -> Vec<&'a str> {
     let items = list.as_array().into_iter().flatten();
     items.map(|item| item[member].as_str().unwrap_or("")).collect()
 }
 
 pub(super) fn warnings(body: &Value) -> Vec<&str> {
-    each(&body["warnings"], "code")
+    field_values(&body["warnings"], "code")
 }
 
 pub(super) fn summaries(request: &Value) -> Vec<&str> {
-    each(&request["review"]["effective"], "summary")
+    field_values(&request["review"]["effective"], "summary")
 }
 
 #[track_caller]
-pub(super) fn assert_rejected(answer: &Answer, code: &str) {
-    let is_it = answer.status >= 400 && answer.json()["rejection"].get(code).is_some();
-    assert!(is_it, "expected {code}: {} {}", answer.status, answer.text);
+pub(super) fn assert_rejected(response: &HttpResponse, code: &str) {
+    let is_expected = response.status >= 400 && response.json()["rejection"].get(code).is_some();
+    assert!(is_expected, "expected {code}: {} {}", response.status, response.text);
 }
 
 #[track_caller]
-pub(super) fn assert_violates(answer: &Answer, keyword: &str) {
-    answer.assert_problem(ProblemType::ValidationFailed);
-    let found = each(&answer.json()["violations"], "keyword").contains(&keyword);
-    assert!(found, "expected {keyword}: {}", answer.text);
+pub(super) fn assert_violates(response: &HttpResponse, keyword: &str) {
+    response.assert_problem(ProblemType::ValidationFailed);
+    let found = field_values(&response.json()["violations"], "keyword").contains(&keyword);
+    assert!(found, "expected {keyword}: {}", response.text);
 }

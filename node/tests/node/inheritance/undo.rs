@@ -15,7 +15,7 @@ fn immutable_id() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_window_ends_with_its_namespace() {
+async fn undo_is_unavailable_after_namespace_is_recreated() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.child, json!({"db": "old"})).await;
     let deletion = tree.publish_undoable(&tree.child, json!({"db": null})).await;
@@ -28,7 +28,7 @@ async fn an_undo_window_ends_with_its_namespace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn undoing_an_override_reveals_only_the_value_that_it_replaced() {
+async fn undoing_override_reveals_only_originally_replaced_value() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.parent, json!({"changed": 80, "same": 80})).await;
     let changed = tree.publish_undoable(&tree.child, json!({"changed": 443})).await;
@@ -42,7 +42,7 @@ async fn undoing_an_override_reveals_only_the_value_that_it_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_passes_the_freeze_of_a_child_whose_approvals_it_has() {
+async fn undo_with_child_approvals_bypasses_child_freeze() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"port": 81})).await;
@@ -52,7 +52,7 @@ async fn an_undo_passes_the_freeze_of_a_child_whose_approvals_it_has() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_is_refused_if_a_protected_child_now_needs_more_approvals() {
+async fn undo_is_rejected_when_child_needs_more_approvals() {
     let tree = Tree::parent(json!({})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"port": 81})).await;
     tree.create(&tree.child, reviewed(2)).await.assert_status(200);
@@ -60,14 +60,14 @@ async fn an_undo_is_refused_if_a_protected_child_now_needs_more_approvals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_ignores_the_workflow_of_an_unprotected_child() {
+async fn undo_ignores_workflow_of_unprotected_child() {
     let tree = Tree::unprotected(json!({"workflow": {"minApprovers": 2, "maxUndoWindow": "0s"}})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"port": 81})).await;
     tree.undo(&request).await.assert_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_is_refused_after_the_window_of_a_protected_child() {
+async fn undo_is_rejected_after_protected_child_window() {
     let tree = Tree::new(json!({}), json!({"workflow": {"maxUndoWindow": "0s"}})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"port": 81})).await;
     assert_rejected(&tree.undo(&request).await, "undoUnavailable");
@@ -76,7 +76,7 @@ async fn an_undo_is_refused_after_the_window_of_a_protected_child() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_never_restores_a_plain_value_of_a_secret() {
+async fn undo_never_restores_plaintext_secret() {
     let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "plain"})).await;
     tree.govern(&tree.parent, encrypted("pw")).await;
@@ -87,7 +87,7 @@ async fn an_undo_never_restores_a_plain_value_of_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_never_reveals_a_plain_inherited_value_of_a_secret() {
+async fn undo_never_reveals_inherited_plaintext_secret() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"pw": "plain"})).await;
     tree.govern(&tree.child, encrypted("pw")).await;
@@ -96,7 +96,7 @@ async fn an_undo_never_reveals_a_plain_inherited_value_of_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_cannot_delete_a_key_that_became_immutable() {
+async fn undo_cannot_delete_key_that_became_immutable() {
     let tree = Tree::parent(json!({})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"id": 1})).await;
     tree.govern(&tree.parent, immutable_id()).await;
@@ -104,7 +104,7 @@ async fn an_undo_cannot_delete_a_key_that_became_immutable() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_cannot_delete_an_immutable_key_that_the_request_set() {
+async fn undo_cannot_delete_immutable_key_set_by_request() {
     let tree = Tree::new(json!({}), immutable_id()).await;
     let open = tree.open(&tree.parent, undoable(json!({"id": 1}))).await;
     let request = tree.approve_by(&open, &["pat"]).await;
@@ -113,7 +113,7 @@ async fn an_undo_cannot_delete_an_immutable_key_that_the_request_set() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exact_undo_restores_a_violation_that_reviewers_were_warned_of() {
+async fn exact_undo_restores_violation_after_warning() {
     let tree = Tree::parent(json!({"workflow": {"warnings": "deny"}})).await;
     tree.publish(&tree.parent, json!({"tls": "1.0"})).await;
     tree.govern(&tree.parent, modern_tls()).await;
@@ -129,14 +129,14 @@ async fn an_exact_undo_restores_a_violation_that_reviewers_were_warned_of() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_valid_undo_has_no_warning() {
+async fn valid_undo_has_no_warning() {
     let tree = Tree::new(json!({}), modern_tls()).await;
     let open = tree.open(&tree.parent, undoable(json!({"tls": "1.3"}))).await;
     assert_eq!(open.get("warnings"), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_is_validated_against_a_schema_that_a_child_bound_since() {
+async fn undo_is_validated_against_newer_child_schema() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.publish(&tree.parent, json!({"tls": "1.0"})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"tls": "1.3"})).await;
@@ -145,7 +145,7 @@ async fn an_undo_is_validated_against_a_schema_that_a_child_bound_since() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_undo_is_not_exact_after_a_value_changed_above_or_below() {
+async fn undo_is_inexact_after_parent_or_child_change() {
     for is_above in [true, false] {
         let tree = Tree::new(json!({}), json!({})).await;
         let (own, other) = if is_above {
@@ -162,9 +162,9 @@ async fn an_undo_is_not_exact_after_a_value_changed_above_or_below() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_inbox_shows_the_undo_window_that_an_editor_asks_for() {
+async fn inbox_shows_requested_undo_window() {
     let tree = Tree::parent(json!({"workflow": {"rollback": "reviewed"}})).await;
     tree.open(&tree.parent, undoable(json!({"port": 80}))).await;
     let inbox = format!("/publish-requests?waiting-for=me&namespace={}", tree.parent);
-    assert_eq!(tree.user("pat").get(&inbox).await.of_items("undoWindow"), ["7d"]);
+    assert_eq!(tree.user("pat").get(&inbox).await.item_fields("undoWindow"), ["7d"]);
 }

@@ -14,12 +14,12 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::Environment;
 use super::gateway::serve;
-use crate::certificates::{Authority, tls_client};
+use crate::certificates::{TestCa, tls_client};
 use crate::process::Process;
 use crate::s3::free_address;
 use crate::wait::eventually;
 
-const TOOL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
+const TOOL_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
 pub(super) const ACCOUNT: &str = "confman";
 pub(super) const KEY: &str = "bm90LW11Y2gtb2YtYS1zZWNyZXQ=";
 /// Content of the projected service account token.
@@ -31,22 +31,22 @@ pub(super) struct Azurite {
     entra_url: String,
     _entra: AbortOnDropHandle<()>,
     _process: Process,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Azurite {
     /// With an empty container `backups`. It serves HTTPS, without which it refuses bearer tokens.
     pub(super) async fn start() -> Self {
-        let installed = Command::new(TOOL).args(["azurite", "--version"]).output();
+        let installed = Command::new(TOOL_SCRIPT).args(["azurite", "--version"]).output();
         let installed = installed.expect("the script runs");
         assert!(installed.status.success(), "{installed:?}");
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let (address, authority) = (free_address(), Authority::new());
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let (address, authority) = (free_address(), TestCa::new());
         let names = CertificateParams::new([address.ip().to_string()]).expect("a name");
-        authority.sign(&names).write(folder.path(), &authority);
-        std::fs::write(folder.path().join("token"), FEDERATED_TOKEN).expect("it can be written");
+        authority.sign(&names).write(dir.path(), &authority);
+        std::fs::write(dir.path().join("token"), FEDERATED_TOKEN).expect("it can be written");
 
-        let mut command = Command::new(TOOL);
+        let mut command = Command::new(TOOL_SCRIPT);
         command
             .args(["azurite", "--disableTelemetry", "--inMemoryPersistence", "--silent"])
             .args(["--skipApiVersionCheck", "--oauth", "basic"])
@@ -54,9 +54,9 @@ impl Azurite {
             .args(["--blobHost", &address.ip().to_string()])
             .args(["--blobPort", &address.port().to_string()])
             .env("AZURITE_ACCOUNTS", format!("{ACCOUNT}:{KEY}"))
-            .current_dir(folder.path())
+            .current_dir(dir.path())
             .stdout(Stdio::null());
-        let process = Process::start(command, &folder.path().join("log"));
+        let process = Process::start(command, &dir.path().join("log"));
         let client = reqwest::Client::builder().tls_backend_preconfigured(tls_client(Some(&authority), None));
         let client = client.no_proxy().build().expect("a client");
         let created = eventually("Azurite answers", async || {
@@ -66,19 +66,19 @@ impl Azurite {
         .await;
         assert_eq!(created.status(), 201, "{created:?}");
 
-        let entra = Router::new().route("/tenant/oauth2/v2.0/token", axum::routing::post(exchange));
+        let entra = Router::new().route("/tenant/oauth2/v2.0/token", axum::routing::post(exchange_token));
         let (entra_url, entra) = serve(entra).await;
         Self {
             address,
             entra_url,
             _entra: entra,
             _process: process,
-            folder,
+            dir,
         }
     }
 
     fn file(&self, name: &str) -> String {
-        self.folder.path().join(name).display().to_string()
+        self.dir.path().join(name).display().to_string()
     }
 
     /// Everything but credentials, for backups at `url`.
@@ -104,7 +104,7 @@ impl Azurite {
     }
 }
 
-async fn exchange(form: String) -> Result<Json<Value>, StatusCode> {
+async fn exchange_token(form: String) -> Result<Json<Value>, StatusCode> {
     let has = |field: &str| form.split('&').any(|found| found == field);
     if has("client_id=client") && has(&format!("client_assertion={FEDERATED_TOKEN}")) {
         return Ok(Json(json!({"access_token": access_token(), "expires_in": 3600})));

@@ -18,17 +18,17 @@ use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Environment;
-use crate::http::endless;
-use crate::s3::{ACCESS, S3Server, SECRET};
+use crate::http::streaming_client;
+use crate::s3::{ACCESS_KEY_ID, S3Server, SECRET_ACCESS_KEY};
 
 /// Stops when dropped.
 pub(super) struct Gateway {
     pub(super) url: String,
-    shared: Arc<Shared>,
+    state: Arc<GatewayState>,
     _serving: AbortOnDropHandle<()>,
 }
 
-struct Shared {
+struct GatewayState {
     server: S3Server,
     denied: Mutex<Option<(Method, String)>>,
     authorizations: Mutex<BTreeSet<String>>,
@@ -45,67 +45,69 @@ pub(super) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
 impl Gateway {
     /// With an empty bucket `backups`.
     pub(super) async fn start() -> Self {
-        let shared = Arc::new(Shared {
+        let state = Arc::new(GatewayState {
             server: S3Server::start().await,
             denied: Mutex::default(),
             authorizations: Mutex::default(),
         });
-        let router = Router::new().route("/{*path}", axum::routing::any(answer));
+        let router = Router::new().route("/{*path}", axum::routing::any(handle_request));
         let router = router.layer(DefaultBodyLimit::disable());
-        let (url, serving) = serve(router.with_state(Arc::clone(&shared))).await;
+        let (url, serving) = serve(router.with_state(Arc::clone(&state))).await;
         Self {
             url,
-            shared,
+            state,
             _serving: serving,
         }
     }
 
     /// Sends an S3 client through this gateway.
     pub(super) fn s3_environment(&self) -> Environment {
-        let mut environment = self.shared.server.environment("s3://backups/confman");
+        let mut environment = self.state.server.environment("s3://backups/confman");
         environment.push(("AWS_ENDPOINT", self.url.clone()));
         environment
     }
 
     /// From now on, answers 403 to this method on paths that contain this text.
     pub(super) fn deny(&self, denied: Option<(Method, &str)>) {
-        *self.shared.denied.lock() = denied.map(|(method, text)| (method, text.to_owned()));
+        *self.state.denied.lock() = denied.map(|(method, text)| (method, text.to_owned()));
     }
 
     /// Every `Authorization` header so far; empty text for a request without one.
     pub(super) fn authorizations(&self) -> BTreeSet<String> {
-        self.shared.authorizations.lock().clone()
+        self.state.authorizations.lock().clone()
     }
 
     /// Calls the server directly, without a body.
-    pub(super) async fn call(&self, method: Method, path: &str) -> StatusCode {
-        self.shared.forward(method, path, Bytes::new()).await.status()
+    pub(super) async fn request_upstream(&self, method: Method, path: &str) -> StatusCode {
+        self.state.forward(method, path, Bytes::new()).await.status()
     }
 }
 
-impl Shared {
+impl GatewayState {
     async fn forward(&self, method: Method, target: &str, body: Bytes) -> Response {
         let url = format!("http://{}/{target}", self.server.address);
         let request = http::Request::builder().method(&method).uri(&url);
         let mut signed = request.body(HttpRequestBody::from(body.clone())).expect("a request");
         let credential = AwsCredential {
-            key_id: ACCESS.to_owned(),
-            secret_key: SECRET.to_owned(),
+            key_id: ACCESS_KEY_ID.to_owned(),
+            secret_key: SECRET_ACCESS_KEY.to_owned(),
             token: None,
         };
         let authorizer = AwsAuthorizer::new(&credential, "s3", "us-east-1");
         authorizer.try_authorize(&mut signed, None).expect("a signature");
-        let request = endless().request(method, url).headers(signed.headers().clone());
+        let request = streaming_client()
+            .request(method, url)
+            .headers(signed.headers().clone());
         let request = request.header(header::CONTENT_LENGTH, body.len()).body(body);
-        let answer = request.send().await.expect("the server answers");
-        let (status, mut headers) = (answer.status(), answer.headers().clone());
+        let response = request.send().await.expect("the server answers");
+        let (status, mut headers) = (response.status(), response.headers().clone());
         headers.remove(header::TRANSFER_ENCODING);
-        (status, headers, answer.bytes().await.expect("a body")).into_response()
+        (status, headers, response.bytes().await.expect("a body")).into_response()
     }
 }
 
-async fn answer(
-    State(shared): State<Arc<Shared>>,
+async fn handle_request(
+    State(state): State<Arc<GatewayState>>,
     Path(path): Path<String>,
     RawQuery(query): RawQuery,
     method: Method,
@@ -114,14 +116,14 @@ async fn answer(
 ) -> Response {
     let authorization = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
     let authorization = authorization.unwrap_or_default().to_owned();
-    shared.authorizations.lock().insert(authorization);
+    state.authorizations.lock().insert(authorization);
     let query = query.unwrap_or_default();
     if query.starts_with("delete") {
         return StatusCode::BAD_REQUEST.into_response();
     }
-    let denied = shared.denied.lock().clone();
+    let denied = state.denied.lock().clone();
     if denied.is_some_and(|(denied, text)| denied == method && path.contains(&text)) {
         return StatusCode::FORBIDDEN.into_response();
     }
-    shared.forward(method, &format!("{path}?{query}"), body).await
+    state.forward(method, &format!("{path}?{query}"), body).await
 }

@@ -7,22 +7,22 @@ use std::process::Command;
 use confman_core::access::Role;
 use confman_core::principal::Principal;
 use confman_core::publish_request::Decision;
-use confman_node::cli::dev::People;
+use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_two};
 use crate::cluster::{Cluster, Settings};
-use crate::http::Call;
+use crate::http::HttpRequest;
 use crate::metrics::scrape;
-use crate::recovery::{back_up, call, folder_url, start};
+use crate::recovery::{back_up, file_url, send_request, start};
 use crate::wait::eventually;
-use crate::workflow::{APPS, publish, request_of};
+use crate::workflow::{APPS, expect_request, publish};
 
 pub(super) async fn send(cluster: &Cluster, method: Method, path: &str, body: Option<Value>) -> Value {
-    let answer = call(cluster, method, path, body.as_ref()).await;
-    assert!(answer.status < 300, "{path}: {}", answer.text);
-    serde_json::from_str(&answer.text).unwrap_or_default()
+    let response = send_request(cluster, method, path, body.as_ref()).await;
+    assert!(response.status < 300, "{path}: {}", response.text);
+    serde_json::from_str(&response.text).unwrap_or_default()
 }
 
 pub(super) async fn create(cluster: &Cluster, path: &str, settings: Value) {
@@ -59,8 +59,8 @@ async fn write_values(cluster: &Cluster) {
         ),
     ] {
         let url = format!("http://{}/api/v1/config/open/{key}", cluster.http_address(0));
-        let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).body(media_type, bytes);
-        assert_eq!(call.send().await.expect("an answer").status, 200);
+        let request = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).body(media_type, bytes);
+        assert_eq!(request.send().await.expect("an answer").status, 200);
     }
     send(cluster, Method::DELETE, "/config/open/deleted", None).await;
     let rollback = json!({"toVersion": 1});
@@ -81,26 +81,31 @@ async fn write_values(cluster: &Cluster) {
 
 /// Requests that came from Kubernetes objects: published, superseded, rejected and pending.
 async fn write_stamped_requests(cluster: &Cluster) {
-    let courier = cluster.courier(0);
+    let node_client = cluster.operator_client(0);
     let roles = [(Role::Editor, "user:ada"), (Role::Publisher, "user:bob")];
     let workflow = Some(confman_core::namespace::Workflow::REVIEWED);
     let declaration = cluster.stamper.declare(APPS, "/apps", &roles, workflow);
-    courier.declare_namespace(&declaration).await.expect("root declares");
+    node_client
+        .declare_namespace(&declaration)
+        .await
+        .expect("root declares");
     let submit = async |id: &str, key: &str| {
-        let submitted = courier.submit(&cluster.stamper.submit(id, "ada", APPS, key, "1")).await;
-        request_of(submitted.expect("ada submits").outcome)
+        let submitted = node_client
+            .submit(&cluster.stamper.submit(id, "ada", APPS, key, "1"))
+            .await;
+        expect_request(submitted.expect("ada submits").outcome)
     };
     submit("superseded", "colour").await;
-    publish(cluster, &courier, "published", "colour", "\"blue\"").await;
+    publish(cluster, &node_client, "published", "colour", "\"blue\"").await;
     let rejected = submit("rejected", "size").await;
     let review = cluster.stamper.review(&rejected, "bob", Decision::Reject);
-    courier.review(&review).await.expect("bob rejects");
+    node_client.review(&review).await.expect("bob rejects");
     submit("pending", "weight").await;
 }
 
 /// Requests over HTTP under a stored schema: encrypted, sensitive, withdrawn, approved, and one about governance.
 /// Returns the id of the pending one for the encrypted value.
-async fn write_http_requests(cluster: &Cluster, people: &People) -> String {
+async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     let schema =
         json!({"properties": {"password": {"x-confman-encrypted": true}, "pin": {"x-confman-sensitive": true}}});
     send(cluster, Method::PUT, "/schemas/open", Some(schema)).await;
@@ -135,7 +140,7 @@ async fn write_http_requests(cluster: &Cluster, people: &People) -> String {
         .await;
     }
     let loosened = json!({"workflow": {"requireApproval": false}});
-    let pending = call(cluster, Method::PUT, "/namespaces/manual:workflow", Some(&loosened)).await;
+    let pending = send_request(cluster, Method::PUT, "/namespaces/manual:workflow", Some(&loosened)).await;
     assert_eq!(pending.status, 202, "{}", pending.text);
     let open = submit("/vault", "password", "second").await;
     open["id"].as_str().expect("an id").to_owned()
@@ -154,7 +159,7 @@ async fn issue_keys(cluster: &Cluster) -> String {
 
 async fn read_everything(cluster: &Cluster) -> BTreeMap<String, Value> {
     let listed = async |path: &str, member: &str| {
-        let items = call(cluster, Method::GET, path, None).await.of_items(member);
+        let items = send_request(cluster, Method::GET, path, None).await.item_fields(member);
         let names = items.iter().map(|name| name.as_str().expect("a name").to_owned());
         names.collect::<Vec<_>>()
     };
@@ -207,20 +212,23 @@ async fn record_the_released_data() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let out = directory.path();
     let write = |name: &str, text: &str| std::fs::write(out.join(name), text).expect("the file can be written");
-    let people = People::of(out).expect("a key");
+    let people = DevUsers::load(out).expect("a key");
     let secrets = tempfile::tempdir().expect("a temporary directory");
     let settings = Settings::nodes(1).direct_writes();
-    let settings = settings.with_variable("CONFMAN_WEBHOOK_SECRETS_DIR", secrets.path().display().to_string());
+    let settings = settings.with_env("CONFMAN_WEBHOOK_SECRETS_DIR", secrets.path().display().to_string());
     let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
-    cluster.run_from_now_on(&node, "CONFMAN_BACKUP_URL", &folder_url(&out.join("backups")));
-    cluster.run_from_now_on(&node, "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
+    cluster.set_binary_and_env(&node, "CONFMAN_BACKUP_URL", &file_url(&out.join("backups")));
+    cluster.set_binary_and_env(&node, "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
     cluster.start_node(0);
-    let mut body = cluster.initialise();
+    let mut body = cluster.bootstrap_request();
     body.root_admins.push(Principal::api_key("reader"));
-    body.root_admins.extend(People::principals());
+    body.root_admins.extend(DevUsers::principals());
     body.identity = people.identity();
-    let courier = cluster.courier(0);
-    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
+    let node_client = cluster.operator_client(0);
+    eventually("the cluster is bootstrapped", async || {
+        node_client.initialise(&body).await
+    })
+    .await;
     cluster.wait_ready(0).await;
     assert_eq!(cluster.status(0).await.expect("a status").version, release.version);
 
@@ -230,18 +238,18 @@ async fn record_the_released_data() {
     write("open-request", &write_http_requests(&cluster, &people).await);
     if release.cluster_version >= 2 {
         write(
-            version_two::REQUESTS,
+            version_two::REQUESTS_FILE,
             &version_two::record(&cluster, &people).await.to_string(),
         );
     }
     write("responses.json", &json!(read_everything(&cluster).await).to_string());
     let url = format!("http://{}/api/v1/audit", cluster.http_address(0));
-    let export = Call::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
+    let export = HttpRequest::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
     write("audit.jsonl", &export.send().await.expect("an export").text);
 
     // The state has not been flushed yet, so whoever opens this copy replays the whole log.
     cluster.kill(0);
-    copy(&cluster.data_folder(0), &out.join("killed"));
+    copy(&cluster.data_dir(0), &out.join("killed"));
 
     start(&mut cluster).await;
     send(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
@@ -251,7 +259,7 @@ async fn record_the_released_data() {
     send(&cluster, Method::POST, "/admin/snapshot", None).await;
     back_up(&cluster).await;
     assert!(cluster.process(0).stop("-TERM").await.success());
-    copy(&cluster.data_folder(0), &out.join("stopped"));
+    copy(&cluster.data_dir(0), &out.join("stopped"));
 
     // RocksDB's own logs name this machine.
     let options = ["--exclude=LOG", "--exclude=LOG.old.*", "--owner=0", "--group=0", "-czf"];

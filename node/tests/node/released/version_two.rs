@@ -1,30 +1,30 @@
 //! What releases of cluster version 2 and later record besides: change sets, undo, schedules, freezes and inherited values.
 
-use confman_node::cli::dev::People;
+use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::Recording;
 use super::record::{create, send};
 use crate::cluster::Cluster;
-use crate::http::{Answer, Api};
+use crate::http::{ApiClient, HttpResponse};
 use crate::recovery::value;
 use crate::wait::eventually;
 
 /// The recorded file with the requests that [`finish`] needs.
-pub(super) const REQUESTS: &str = "requests.json";
-const LATER: &str = "2200-01-01T00:00:00Z";
+pub(super) const REQUESTS_FILE: &str = "requests.json";
+const FAR_FUTURE: &str = "2200-01-01T00:00:00Z";
 
 /// ada requests, and bob approves.
 struct Team {
-    ada: Api,
-    bob: Api,
+    ada: ApiClient,
+    bob: ApiClient,
 }
 
 impl Team {
-    fn of(cluster: &Cluster, people: &People) -> Self {
+    fn new(cluster: &Cluster, people: &DevUsers) -> Self {
         let [ada, bob] =
-            ["ada", "bob"].map(|name| Api::anonymous(cluster.http_address(0)).with_token(&people.token(name)));
+            ["ada", "bob"].map(|name| ApiClient::anonymous(cluster.http_address(0)).with_token(&people.token(name)));
         Self { ada, bob }
     }
 
@@ -45,32 +45,32 @@ impl Team {
     }
 
     /// Approves the governance request that a 202 names.
-    async fn approve_governance(&self, accepted: Answer) {
+    async fn approve_governance(&self, accepted: HttpResponse) {
         accepted.assert_status(202);
         let request = json!({"id": accepted.json()["requestId"]});
         self.approve(&self.read(&request).await).await;
     }
 
     async fn read(&self, request: &Value) -> Value {
-        self.ada.get(&path(request)).await.json()
+        self.ada.get(&request_path(request)).await.json()
     }
 }
 
-fn path(request: &Value) -> String {
+fn request_path(request: &Value) -> String {
     format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
 }
 
-async fn decide(by: &Api, request: &Value, action: &str) -> Answer {
+async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
     let body = json!({"digest": request["digest"]});
-    by.post(&format!("{}/{action}", path(request)), body).await
+    by.post(&format!("{}/{action}", request_path(request)), body).await
 }
 
 /// Returns the requests by their purpose.
-pub(super) async fn record(cluster: &Cluster, people: &People) -> Value {
+pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
     // An undo window lasts a week at most. Log time never goes back, so one that opens in the future stays open for the tests.
     let year = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year();
     assert!(year >= 2090, "record under faketime, as e2e/testdata/README.md shows");
-    let team = Team::of(cluster, people);
+    let team = Team::new(cluster, people);
     write_hierarchy(cluster, &team).await;
 
     create(cluster, "/shop", json!({"governance": {"workflow": {}}})).await;
@@ -83,13 +83,13 @@ pub(super) async fn record(cluster: &Cluster, people: &People) -> Value {
     let undone = team.submit_and_approve(undoable.clone()).await;
     decide(&team.ada, &undone, "undo").await.assert_status(200);
     let undoable = team.submit_and_approve(undoable).await;
-    let scheduled = json!({"namespace": "/shop", "key": "port", "value": 6432, "publishAt": LATER});
+    let scheduled = json!({"namespace": "/shop", "key": "port", "value": 6432, "publishAt": FAR_FUTURE});
     let scheduled = team.submit_and_approve(scheduled).await;
     let changes = json!([{"key": "user", "value": "shop"}, {"key": "tls", "value": true}]);
     let pending = team.submit(json!({"namespace": "/shop", "changes": changes})).await;
 
     create(cluster, "/sale", json!({"governance": {"workflow": {}}})).await;
-    let freeze = json!({"freeze": {"until": LATER, "reason": "Black Friday"}});
+    let freeze = json!({"freeze": {"until": FAR_FUTURE, "reason": "Black Friday"}});
     team.ada.put("/namespaces/sale:freeze", freeze).await.assert_status(200);
     let frozen = team
         .submit_and_approve(json!({"namespace": "/sale", "key": "discount", "value": 20}))
@@ -134,8 +134,8 @@ async fn write_hierarchy(cluster: &Cluster, team: &Team) {
 
 /// Undoes, approves and unfreezes what the release left open; the schedule goes on waiting.
 pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
-    let requests: Value = serde_json::from_str(&recording.read(REQUESTS)).expect("JSON");
-    let team = Team::of(cluster, &recording.people());
+    let requests: Value = serde_json::from_str(&recording.read(REQUESTS_FILE)).expect("JSON");
+    let team = Team::new(cluster, &recording.people());
 
     decide(&team.bob, &requests["undone"], "undo").await.assert_status(409);
     decide(&team.ada, &requests["undoable"], "undo")
@@ -178,7 +178,7 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
 
 /// At cluster version 3 the parent's writes are validated and warned about, and need approval once an admin turns protection on.
 pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Cluster) {
-    let (api, team) = (cluster.api(0), Team::of(cluster, &recording.people()));
+    let (api, team) = (cluster.api(0), Team::new(cluster, &recording.people()));
     api.put("/config/env/replicas", json!(11)).await.assert_status(422);
     let written = api.put("/config/env/replicas", json!(5)).await;
     assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");

@@ -12,16 +12,16 @@ use confman_node::tasks::webhooks::Options;
 use confman_node::tasks::webhooks::address::AddressRules;
 use serde_json::{Value, json};
 
-use super::receiver::{Answer, Got, Receiver};
+use super::receiver::{Behaviour, ReceivedRequest, Receiver};
 use super::verify::is_signed;
-use crate::http::Api;
+use crate::http::ApiClient;
 use crate::wait::eventually;
 
 const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 pub(super) const SIGNING_KEY: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
-pub(super) async fn start(folder: &Path) -> Node {
-    let secrets = folder.join("secrets");
+pub(super) async fn start(dir: &Path) -> Node {
+    let secrets = dir.join("secrets");
     std::fs::create_dir_all(&secrets).expect("the folder can be made");
     let file = format!("namespace: /teams\n{SIGNING_KEY}\n");
     std::fs::write(secrets.join("hook"), file).expect("the file can be written");
@@ -34,32 +34,32 @@ pub(super) async fn start(folder: &Path) -> Node {
         console_url: None,
         ca_file: None,
     };
-    let started = confman_node::cli::dev::start(&folder.join("data"), 0, KEY, options).await;
+    let started = confman_node::cli::dev::start(&dir.join("data"), 0, KEY, options).await;
     started.expect("the node starts")
 }
 
-pub(super) fn api(node: &Node) -> Api {
-    Api::anonymous(node.addresses().http).with_key(KEY)
+pub(super) fn api(node: &Node) -> ApiClient {
+    ApiClient::anonymous(node.addresses().http).with_key(KEY)
 }
 
 pub(super) fn target(name: &str, receiver: &Receiver) -> Value {
     json!({"name": name, "url": format!("http://{}/in", receiver.address), "secret": "hook"})
 }
 
-pub(super) async fn declare(node: &Node, webhooks: Value) {
-    settle(node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
+pub(super) async fn set_webhooks(node: &Node, webhooks: Value) {
+    put_settings(node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
 }
 
 /// Gives `/teams` these settings.
-pub(super) async fn settle(node: &Node, settings: Value) {
+pub(super) async fn put_settings(node: &Node, settings: Value) {
     let command = Command::PutNamespace(PutNamespace {
         actor: Actor::new(Principal::api_key("dev")),
         path: teams(),
         settings: serde_json::from_value(settings).expect("the settings of a test are valid"),
         expected_revision: None,
     });
-    let answered = node.app().proposer.propose_here(command).await.expect("a leader");
-    answered.verdict.expect("the rules accept it");
+    let result = node.app().proposer.propose_as_leader(command).await.expect("a leader");
+    result.verdict.expect("the rules accept it");
 }
 
 pub(super) fn teams() -> NamespacePath {
@@ -70,14 +70,14 @@ pub(super) async fn publish(node: &Node, value: &str) {
     api(node).put("/config/teams/motto", value).await.assert_status(200);
 }
 
-async fn first_of(receiver: &Receiver) -> Got {
-    let got = eventually("a webhook", async || {
-        receiver.got().into_iter().next().ok_or("nothing yet")
+async fn wait_first_request(receiver: &Receiver) -> ReceivedRequest {
+    let received = eventually("a webhook", async || {
+        receiver.requests().into_iter().next().ok_or("nothing yet")
     });
-    got.await
+    received.await
 }
 
-fn waiting(node: &Node) -> Vec<Delivery> {
+fn pending_deliveries(node: &Node) -> Vec<Delivery> {
     let mut found = Vec::new();
     let read = node
         .app()
@@ -94,9 +94,9 @@ pub(super) fn health(node: &Node, target: &str) -> Option<TargetHealth> {
     read.expect("the state can be read")
 }
 
-async fn finished(node: &Node, target: &str) -> TargetHealth {
+async fn wait_finished(node: &Node, target: &str) -> TargetHealth {
     eventually("the delivery is finished", async || {
-        let waiting = waiting(node);
+        let waiting = pending_deliveries(node);
         let health = health(node, target).filter(|health| health.delivered + health.dead > 0);
         health.filter(|_| waiting.is_empty()).ok_or(waiting)
     })
@@ -104,20 +104,25 @@ async fn finished(node: &Node, target: &str) -> TargetHealth {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_publish_leads_to_one_signed_delivery_whatever_another_target_does() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let node = start(folder.path()).await;
-    let (well, hangs) = (
-        Receiver::plain(Answer::status(200, "")).await,
-        Receiver::plain(Answer::Hang).await,
+async fn publish_sends_one_signed_delivery_despite_hung_target() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
+    let (healthy, hung) = (
+        Receiver::plain(Behaviour::status(200, "")).await,
+        Receiver::plain(Behaviour::Hang).await,
     );
-    declare(&node, json!([target("hangs", &hangs), target("well", &well)])).await;
+    set_webhooks(&node, json!([target("hangs", &hung), target("well", &healthy)])).await;
     publish(&node, "canary-of-the-value").await;
 
-    let got = first_of(&well).await;
-    let told = (got.header("webhook-id"), got.header("webhook-timestamp"));
-    assert!(is_signed(SIGNING_KEY, got.header("webhook-signature"), told, &got.body));
-    let body: Value = serde_json::from_slice(&got.body).expect("the body is JSON");
+    let received = wait_first_request(&healthy).await;
+    let id_and_timestamp = (received.header("webhook-id"), received.header("webhook-timestamp"));
+    assert!(is_signed(
+        SIGNING_KEY,
+        received.header("webhook-signature"),
+        id_and_timestamp,
+        &received.body
+    ));
+    let body: Value = serde_json::from_slice(&received.body).expect("the body is JSON");
     assert_eq!(body["type"], "confman.config.published");
     let data = &body["data"];
     assert_eq!(
@@ -125,28 +130,30 @@ async fn a_publish_leads_to_one_signed_delivery_whatever_another_target_does() {
         (&json!("/teams"), &json!("motto"), &json!(1))
     );
     assert_eq!(data["actor"], "key:dev");
-    let text = String::from_utf8(got.body.clone()).expect("UTF-8");
+    let text = String::from_utf8(received.body.clone()).expect("UTF-8");
     assert!(!text.contains("canary-of-the-value"), "{text}");
 
     publish(&node, "another").await;
     eventually("the second webhook", async || {
-        (well.got().len() == 2).then_some(()).ok_or(well.got().len())
+        (healthy.requests().len() == 2)
+            .then_some(())
+            .ok_or(healthy.requests().len())
     })
     .await;
-    assert_eq!(hangs.got().len(), 1, "one attempt at a time");
+    assert_eq!(hung.requests().len(), 1, "one attempt at a time");
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_delivered_with_its_effective_values_unless_the_target_opts_out() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let node = start(folder.path()).await;
+async fn delivery_includes_effective_values_unless_target_opts_out() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
     let with = |name: &str, receiver: &Receiver, field: &str, value: Value| {
         let mut target = target(name, receiver);
         target[field] = value;
         target
     };
-    let receiver = async || Receiver::plain(Answer::status(200, "")).await;
+    let receiver = async || Receiver::plain(Behaviour::status(200, "")).await;
     let (generic, slack, opted_out) = (receiver().await, receiver().await, receiver().await);
     let targets = [
         target("generic", &generic),
@@ -154,7 +161,7 @@ async fn a_request_is_delivered_with_its_effective_values_unless_the_target_opts
         with("opted-out", &opted_out, "values", json!(false)),
     ];
     let schema = json!({"properties": {"password": {"x-confman-encrypted": true}}}).to_string();
-    settle(
+    put_settings(
         &node,
         json!({"governance": {"schema": {"inline": schema}}, "webhooks": targets}),
     )
@@ -164,7 +171,8 @@ async fn a_request_is_delivered_with_its_effective_values_unless_the_target_opts
     let request = json!({"namespace": "/teams", "changes": changes});
     api(&node).post("/publish-requests", request).await.assert_status(201);
 
-    let body = async |receiver| serde_json::from_slice::<Value>(&first_of(receiver).await.body).expect("JSON");
+    let body =
+        async |receiver| serde_json::from_slice::<Value>(&wait_first_request(receiver).await.body).expect("JSON");
     let lines = ["timeout: 30 (from /) → 3", "password: (none) → (secret)"];
     assert_eq!(body(&generic).await["data"]["changes"], json!(lines));
     assert_eq!(body(&slack).await["blocks"][2]["text"]["text"], lines.join("\n"));
@@ -177,40 +185,40 @@ async fn a_request_is_delivered_with_its_effective_values_unless_the_target_opts
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delivery_survives_the_restart_of_its_sender() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let receiver = Receiver::plain(Answer::status(500, "")).await;
-    let node = start(folder.path()).await;
-    declare(&node, json!([target("hook", &receiver)])).await;
+async fn pending_delivery_survives_node_restart() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let receiver = Receiver::plain(Behaviour::status(500, "")).await;
+    let node = start(dir.path()).await;
+    set_webhooks(&node, json!([target("hook", &receiver)])).await;
     publish(&node, "a").await;
-    let first = first_of(&receiver).await;
+    let first = wait_first_request(&receiver).await;
     eventually("the failure is recorded", async || {
-        let waiting = waiting(&node);
+        let waiting = pending_deliveries(&node);
         let recorded = waiting.iter().any(|delivery| delivery.attempts == 1);
         recorded.then_some(()).ok_or(waiting)
     })
     .await;
     node.stop().await;
 
-    receiver.answer(Answer::status(200, ""));
-    let node = start(folder.path()).await;
-    let health = finished(&node, "hook").await;
+    receiver.set_behaviour(Behaviour::status(200, ""));
+    let node = start(dir.path()).await;
+    let health = wait_finished(&node, "hook").await;
     assert_eq!((health.delivered, health.dead, health.failures_in_a_row), (1, 0, 0));
-    let got = receiver.got();
-    assert_eq!(got.len(), 2, "one failed, one did not");
-    assert_eq!(got[1].header("webhook-id"), first.header("webhook-id"));
+    let received = receiver.requests();
+    assert_eq!(received.len(), 2, "one failed, one did not");
+    assert_eq!(received[1].header("webhook-id"), first.header("webhook-id"));
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_receiver_that_is_gone_is_given_up_at_once() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let receiver = Receiver::plain(Answer::status(410, "")).await;
-    let node = start(folder.path()).await;
-    declare(&node, json!([target("hook", &receiver)])).await;
+async fn gone_response_abandons_delivery_without_retry() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let receiver = Receiver::plain(Behaviour::status(410, "")).await;
+    let node = start(dir.path()).await;
+    set_webhooks(&node, json!([target("hook", &receiver)])).await;
     publish(&node, "a").await;
-    let health = finished(&node, "hook").await;
+    let health = wait_finished(&node, "hook").await;
     assert_eq!((health.delivered, health.dead), (0, 1));
-    assert_eq!(receiver.got().len(), 1);
+    assert_eq!(receiver.requests().len(), 1);
     node.stop().await;
 }

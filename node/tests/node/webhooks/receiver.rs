@@ -12,11 +12,11 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Name that the certificate of every receiver is for.
-pub(crate) const NAME: &str = "hooks.test";
+pub(crate) const HOST_NAME: &str = "hooks.test";
 
 /// How a receiver answers.
 #[derive(Clone, Debug)]
-pub(crate) enum Answer {
+pub(crate) enum Behaviour {
     /// These bytes, and then the connection is closed.
     Bytes(String),
     /// These bytes, and then more of the second for ever.
@@ -27,7 +27,7 @@ pub(crate) enum Answer {
     Close,
 }
 
-impl Answer {
+impl Behaviour {
     /// An answer with `status` and header lines, each ended with CR LF.
     pub(crate) fn status(status: u16, lines: &str) -> Self {
         Self::Bytes(format!("HTTP/1.1 {status} Said\r\n{lines}content-length: 2\r\n\r\nok"))
@@ -36,7 +36,7 @@ impl Answer {
 
 /// A request as it came.
 #[derive(Clone, Debug)]
-pub(crate) struct Got {
+pub(crate) struct ReceivedRequest {
     /// First line.
     pub(crate) line: String,
     /// Header lines.
@@ -45,7 +45,7 @@ pub(crate) struct Got {
     pub(crate) body: Vec<u8>,
 }
 
-impl Got {
+impl ReceivedRequest {
     /// The header `name`; empty where it is absent.
     pub(crate) fn header(&self, name: &str) -> &str {
         let found = self.headers.iter().find(|(given, _)| given == name);
@@ -61,22 +61,22 @@ pub(crate) struct Receiver {
     pub(crate) roots: RootCertStore,
     /// That certificate; empty where it is plain.
     pub(crate) certificate: Vec<u8>,
-    shared: Arc<Shared>,
+    state: Arc<ReceiverState>,
     _serving: AbortOnDropHandle<()>,
 }
 
-struct Shared {
-    answer: Mutex<Answer>,
+struct ReceiverState {
+    behaviour: Mutex<Behaviour>,
     connections: Mutex<usize>,
-    got: Mutex<Vec<Got>>,
+    requests: Mutex<Vec<ReceivedRequest>>,
 }
 
 impl Receiver {
-    /// Over TLS, with a certificate for [`NAME`].
-    pub(crate) async fn tls(answer: Answer) -> Self {
-        let made = rcgen::generate_simple_self_signed([NAME.to_owned()]).expect("a certificate can be made");
-        let certificate: CertificateDer<'static> = made.cert.der().clone();
-        let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+    /// Over TLS, with a certificate for [`HOST_NAME`].
+    pub(crate) async fn tls(behaviour: Behaviour) -> Self {
+        let generated = rcgen::generate_simple_self_signed([HOST_NAME.to_owned()]).expect("a certificate can be made");
+        let certificate: CertificateDer<'static> = generated.cert.der().clone();
+        let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
         let der = certificate.to_vec();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = ServerConfig::builder_with_provider(provider)
@@ -85,64 +85,64 @@ impl Receiver {
             .with_no_client_auth()
             .with_single_cert(vec![certificate], key.into())
             .expect("the key fits the certificate");
-        Self::start(answer, Some(TlsAcceptor::from(Arc::new(config))), der).await
+        Self::start(behaviour, Some(TlsAcceptor::from(Arc::new(config))), der).await
     }
 
     /// Without TLS.
-    pub(crate) async fn plain(answer: Answer) -> Self {
-        Self::start(answer, None, Vec::new()).await
+    pub(crate) async fn plain(behaviour: Behaviour) -> Self {
+        Self::start(behaviour, None, Vec::new()).await
     }
 
-    async fn start(answer: Answer, tls: Option<TlsAcceptor>, certificate: Vec<u8>) -> Self {
+    async fn start(behaviour: Behaviour, tls: Option<TlsAcceptor>, certificate: Vec<u8>) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates([certificate.clone().into()]);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("a bound port has an address");
-        let shared = Arc::new(Shared {
-            answer: Mutex::new(answer),
+        let state = Arc::new(ReceiverState {
+            behaviour: Mutex::new(behaviour),
             connections: Mutex::new(0),
-            got: Mutex::default(),
+            requests: Mutex::default(),
         });
-        let serving = tokio::spawn(accept(listener, tls, Arc::clone(&shared)));
+        let serving = tokio::spawn(accept(listener, tls, Arc::clone(&state)));
         Self {
             address,
             roots,
             certificate,
-            shared,
+            state,
             _serving: AbortOnDropHandle::new(serving),
         }
     }
 
     /// Answers differently from now on.
-    pub(crate) fn answer(&self, answer: Answer) {
-        *self.shared.answer.lock() = answer;
+    pub(crate) fn set_behaviour(&self, behaviour: Behaviour) {
+        *self.state.behaviour.lock() = behaviour;
     }
 
     /// Every request so far.
-    pub(crate) fn got(&self) -> Vec<Got> {
-        self.shared.got.lock().clone()
+    pub(crate) fn requests(&self) -> Vec<ReceivedRequest> {
+        self.state.requests.lock().clone()
     }
 
     /// How many connections there were.
     pub(crate) fn connections(&self) -> usize {
-        *self.shared.connections.lock()
+        *self.state.connections.lock()
     }
 }
 
-async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, shared: Arc<Shared>) {
+async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<ReceiverState>) {
     loop {
         let Ok((tcp, _)) = listener.accept().await else {
             return;
         };
-        *shared.connections.lock() += 1;
-        let (tls, shared) = (tls.clone(), Arc::clone(&shared));
+        *state.connections.lock() += 1;
+        let (tls, state) = (tls.clone(), Arc::clone(&state));
         tokio::spawn(async move {
             match tls {
-                None => serve(tcp, &shared).await,
+                None => serve(tcp, &state).await,
                 Some(tls) => {
                     // A client that does not trust this receiver is what some tests are about.
                     if let Ok(stream) = tls.accept(tcp).await {
-                        serve(stream, &shared).await;
+                        serve(stream, &state).await;
                     }
                 }
             }
@@ -150,21 +150,21 @@ async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, shared: Arc<Sha
     }
 }
 
-async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, shared: &Shared) {
-    let Some(got) = read_request(&mut stream).await else {
+async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &ReceiverState) {
+    let Some(received) = read_request(&mut stream).await else {
         return;
     };
-    shared.got.lock().push(got);
-    let answer = shared.answer.lock().clone();
+    state.requests.lock().push(received);
+    let behaviour = state.behaviour.lock().clone();
     // A client may leave at any time.
-    let _ = match answer {
-        Answer::Bytes(text) => stream.write_all(text.as_bytes()).await,
-        Answer::Close => Ok(()),
-        Answer::Hang => {
+    let _ = match behaviour {
+        Behaviour::Bytes(text) => stream.write_all(text.as_bytes()).await,
+        Behaviour::Close => Ok(()),
+        Behaviour::Hang => {
             std::future::pending::<()>().await;
             Ok(())
         }
-        Answer::Endless(start, more) => {
+        Behaviour::Endless(start, more) => {
             let mut written = stream.write_all(start.as_bytes()).await;
             while written.is_ok() {
                 written = stream.write_all(more.as_bytes()).await;
@@ -175,7 +175,7 @@ async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, shared: &Shared)
     let _ = stream.shutdown().await;
 }
 
-async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> Option<Got> {
+async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> Option<ReceivedRequest> {
     let mut bytes = Vec::new();
     let head_ends = loop {
         if let Some(found) = bytes.windows(4).position(|four| four == b"\r\n\r\n") {
@@ -189,16 +189,19 @@ async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> Option<Got> {
     let mut lines = head.split("\r\n");
     let line = lines.next().unwrap_or_default().to_owned();
     let headers = lines.filter_map(|line| line.split_once(": "));
-    let mut got = Got {
+    let mut received = ReceivedRequest {
         line,
         headers: headers
             .map(|(name, value)| (name.to_lowercase(), value.to_owned()))
             .collect(),
         body: bytes[head_ends + 4..].to_vec(),
     };
-    let length: usize = got.header("content-length").parse().expect("a webhook has a length");
-    let mut rest = vec![0; length.saturating_sub(got.body.len())];
+    let length: usize = received
+        .header("content-length")
+        .parse()
+        .expect("a webhook has a length");
+    let mut rest = vec![0; length.saturating_sub(received.body.len())];
     stream.read_exact(&mut rest).await.ok()?;
-    got.body.extend_from_slice(&rest);
-    Some(got)
+    received.body.extend_from_slice(&rest);
+    Some(received)
 }

@@ -6,8 +6,8 @@ use confman_node::node::Node;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
-use super::outbox::{api, publish, settle, start, target, teams};
-use super::receiver::{Answer, Receiver};
+use super::outbox::{api, publish, put_settings, start, target, teams};
+use super::receiver::{Behaviour, Receiver};
 use crate::http::get;
 use crate::wait::eventually;
 
@@ -19,15 +19,15 @@ async fn due_header(node: &Node) -> String {
     read.header("confman-rotation-due").to_owned()
 }
 
-async fn look_in(node: &Node, days: i64) {
+async fn scan_after_days(node: &Node, days: i64) {
     let rotation = &node.app().rotation;
     let at = Timestamp::from_millis(now().as_millis() + days * DAY_MS);
-    rotation.look(at).await.expect("the state can be read");
-    rotation.note(&node.app().proposer).await;
+    rotation.scan(at).await.expect("the state can be read");
+    rotation.report_overdue(&node.app().proposer).await;
 }
 
-fn told(receiver: &Receiver) -> Vec<Value> {
-    let bodies = receiver.got().into_iter().map(|got| got.body);
+fn rotation_events(receiver: &Receiver) -> Vec<Value> {
+    let bodies = receiver.requests().into_iter().map(|received| received.body);
     let bodies = bodies.map(|body| serde_json::from_slice(&body).expect("the body is JSON"));
     bodies
         .filter(|body: &Value| body["type"] == "confman.config.rotation-due")
@@ -35,20 +35,20 @@ fn told(receiver: &Receiver) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_old_value_is_reported_to_readers_and_once_to_webhooks_until_it_is_replaced() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let node = start(folder.path()).await;
-    let receiver = Receiver::plain(Answer::status(200, "")).await;
+async fn overdue_value_is_flagged_and_notified_once() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
+    let receiver = Receiver::plain(Behaviour::status(200, "")).await;
     let webhooks = json!([target("hook", &receiver)]);
-    settle(&node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
+    put_settings(&node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
     publish(&node, "old").await;
     let schema = r#"{"properties": {"motto": {"x-confman-rotation-days": 30}}}"#;
     let governance = json!({"inherit": true, "schema": {"inline": schema}});
-    settle(&node, json!({"governance": governance, "webhooks": webhooks})).await;
+    put_settings(&node, json!({"governance": governance, "webhooks": webhooks})).await;
 
-    look_in(&node, 29).await;
+    scan_after_days(&node, 29).await;
     assert_eq!(due_header(&node).await, "", "it is young");
-    look_in(&node, 31).await;
+    scan_after_days(&node, 31).await;
     let since = due_header(&node).await;
     assert!(Timestamp::parse(&since).is_ok_and(|since| since > now()), "{since}");
     let url = format!("http://{}/metrics", node.addresses().metrics);
@@ -62,19 +62,22 @@ async fn an_old_value_is_reported_to_readers_and_once_to_webhooks_until_it_is_re
     version.number += 1;
     assert_eq!(node.app().rotation.due_since(&version), None, "a new version ends it");
 
-    let got = eventually("the webhook", async || {
-        told(&receiver).into_iter().next().ok_or_else(|| receiver.got())
+    let received = eventually("the webhook", async || {
+        rotation_events(&receiver)
+            .into_iter()
+            .next()
+            .ok_or_else(|| receiver.requests())
     });
-    let data = got.await["data"].clone();
+    let data = received.await["data"].clone();
     assert_eq!(
         (&data["namespace"], &data["key"], &data["version"]),
         (&json!("/teams"), &json!("motto"), &json!(1))
     );
     assert_eq!(data["actor"], "user:system:confman-node");
 
-    look_in(&node, 32).await;
+    scan_after_days(&node, 32).await;
     assert_eq!(due_header(&node).await, since, "still since then");
-    assert_eq!(told(&receiver).len(), 1, "told once");
+    assert_eq!(rotation_events(&receiver).len(), 1, "told once");
 
     let due_keys = || node.app().rotation.due_keys(&teams()).expect("the state can be read");
     assert_eq!(due_keys(), [version.key]);

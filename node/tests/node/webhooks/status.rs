@@ -6,23 +6,23 @@ use confman_node::node::Node;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::outbox::{SIGNING_KEY, api, declare, publish, start, target};
-use super::receiver::{Answer as Reply, Receiver};
+use super::outbox::{SIGNING_KEY, api, publish, set_webhooks, start, target};
+use super::receiver::{Behaviour as Reply, Receiver};
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, get};
+use crate::http::{HttpResponse, get};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
 const WEBHOOKS: &str = "/namespaces/teams:webhooks";
 
-async fn read(node: &Node) -> Answer {
+async fn read(node: &Node) -> HttpResponse {
     let read = api(node).get(WEBHOOKS).await;
     read.assert_status(200);
     read
 }
 
 /// The status of the only target, once it is `state`.
-async fn status_once(node: &Node, state: &str) -> Value {
+async fn wait_for_status(node: &Node, state: &str) -> Value {
     eventually(state, async || {
         let status = read(node).await.json()["status"][0].clone();
         (status["state"] == state).then(|| status.clone()).ok_or(status)
@@ -31,9 +31,9 @@ async fn status_once(node: &Node, state: &str) -> Value {
 }
 
 /// A node that tells `receiver` about `/teams`.
-async fn telling(folder: &std::path::Path, receiver: &Receiver) -> Node {
-    let node = start(folder).await;
-    declare(&node, json!([target("hook", receiver)])).await;
+async fn start_with_webhook(dir: &std::path::Path, receiver: &Receiver) -> Node {
+    let node = start(dir).await;
+    set_webhooks(&node, json!([target("hook", receiver)])).await;
     node
 }
 
@@ -42,12 +42,12 @@ fn is_time(value: &Value) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_target_is_untried_then_healthy_and_what_is_read_can_be_sent_back() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+async fn target_becomes_healthy_and_settings_round_trip() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let receiver = Receiver::plain(Reply::status(200, "hidden-answer")).await;
-    let node = telling(folder.path(), &receiver).await;
+    let node = start_with_webhook(dir.path(), &receiver).await;
     let address = format!("http://{}/in", receiver.address);
-    let untried = status_once(&node, "untried").await;
+    let untried = wait_for_status(&node, "untried").await;
     let nothing = json!({
         "name": "hook", "url": address, "state": "untried",
         "failuresInARow": 0, "pending": 0, "delivered": 0, "dead": 0,
@@ -55,7 +55,7 @@ async fn a_target_is_untried_then_healthy_and_what_is_read_can_be_sent_back() {
     assert_eq!(untried, nothing);
 
     publish(&node, "a").await;
-    let healthy = status_once(&node, "healthy").await;
+    let healthy = wait_for_status(&node, "healthy").await;
     assert_eq!((&healthy["delivered"], &healthy["pending"]), (&json!(1), &json!(0)));
     assert_eq!(healthy["lastResult"], "answered 200");
     assert!(
@@ -70,7 +70,7 @@ async fn a_target_is_untried_then_healthy_and_what_is_read_can_be_sent_back() {
         shown.text
     );
     let back = api(&node)
-        .call(Method::PUT, WEBHOOKS)
+        .request(Method::PUT, WEBHOOKS)
         .header("if-match", shown.header("etag"))
         .body("application/json", shown.text.clone())
         .await;
@@ -80,12 +80,12 @@ async fn a_target_is_untried_then_healthy_and_what_is_read_can_be_sent_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_target_that_fails_is_shown_with_what_waits_and_counted_and_never_blocks_a_publish() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+async fn failing_target_is_reported_and_never_blocks_publishing() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let receiver = Receiver::plain(Reply::status(503, "")).await;
-    let node = telling(folder.path(), &receiver).await;
+    let node = start_with_webhook(dir.path(), &receiver).await;
     publish(&node, "a").await;
-    let first = status_once(&node, "failing").await;
+    let first = wait_for_status(&node, "failing").await;
     assert_eq!((&first["pending"], &first["dead"]), (&json!(1), &json!(0)));
     assert_eq!(first["lastResult"], "answered 503");
     assert!(is_time(&first["failingSince"]), "{first}");
@@ -101,19 +101,19 @@ async fn a_target_that_fails_is_shown_with_what_waits_and_counted_and_never_bloc
     .await;
 
     publish(&node, "b").await;
-    let second = status_once(&node, "failing").await;
+    let second = wait_for_status(&node, "failing").await;
     assert_eq!(second["pending"], 2, "{second}");
     assert_eq!(second["failingSince"], first["failingSince"]);
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_target_that_wants_no_more_is_shown_as_gone() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+async fn target_returning_410_is_shown_as_gone() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let receiver = Receiver::plain(Reply::status(410, "")).await;
-    let node = telling(folder.path(), &receiver).await;
+    let node = start_with_webhook(dir.path(), &receiver).await;
     publish(&node, "a").await;
-    let gone = status_once(&node, "gone").await;
+    let gone = wait_for_status(&node, "gone").await;
     assert_eq!((&gone["pending"], &gone["dead"]), (&json!(0), &json!(1)));
     assert_eq!(gone["lastResult"], "answered 410");
     assert!(is_time(&gone["failingSince"]), "{gone}");
@@ -121,13 +121,13 @@ async fn a_target_that_wants_no_more_is_shown_as_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn viewers_are_refused_and_strangers_find_nothing() {
+async fn viewers_get_403_and_strangers_get_404() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     cluster.declare(APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
     for (key, whole, webhooks) in [(&cluster.reader_key, 200, 403), (&cluster.stranger_key, 404, 404)] {
         for (path, expected) in [("/namespaces/apps", whole), ("/namespaces/apps:webhooks", webhooks)] {
-            let answer = cluster.api(0).with_key(key).get(path).await;
-            assert_eq!(answer.status, expected, "{path}: {}", answer.text);
+            let response = cluster.api(0).with_key(key).get(path).await;
+            assert_eq!(response.status, expected, "{path}: {}", response.text);
         }
     }
 }

@@ -18,16 +18,16 @@ use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::Semaphore;
 
 use super::App;
-use crate::http::extract::call::{Call, bad_parameter, refuse_parameters};
+use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters};
 use crate::http::response::reply;
 
 /// Media types that ask for an export; the first is what it is answered with.
-const LINES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
+const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
 /// Events that are in memory at once.
-const EVENTS_AT_ONCE: usize = 64;
+const BATCH_SIZE: usize = 64;
 
 /// What is shown to whom.
-pub(super) struct Subject {
+pub(super) struct ExportScope {
     /// Events outside of it are hidden.
     pub(super) namespace: NamespacePath,
     /// Whether the query leaves out events that the caller could read.
@@ -37,47 +37,49 @@ pub(super) struct Subject {
 }
 
 /// True if the caller accepts lines of JSON. The parameters of pages are refused then.
-pub(super) fn is_wanted(call: &Call) -> Result<bool, Problem> {
-    let lines = call.headers().get_all(ACCEPT).iter();
+pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
+    let lines = ctx.headers().get_all(ACCEPT).iter();
     let mut ranges = lines
         .filter_map(|line| line.to_str().ok())
         .flat_map(|line| line.split(','));
-    let wanted = ranges.any(|range| {
+    let requested = ranges.any(|range| {
         let mut parts = range.split(';').map(str::trim);
         let name = parts.next().unwrap_or("");
-        LINES.iter().any(|known| known.eq_ignore_ascii_case(name)) && !parts.any(is_refused)
+        EXPORT_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name)) && !parts.any(is_zero_quality)
     });
-    if wanted {
-        refuse_parameters(
-            call,
+    if requested {
+        reject_parameters(
+            ctx,
             &["cursor", "limit"],
             "is for pages; an export is always the whole chain",
         )?;
-        if call.flag("values")? {
+        if ctx.flag("values")? {
             return Err(bad_parameter(
                 "values",
                 "is for pages; an export has only the hashed fields, so that it can be verified",
             ));
         }
-        if call.parameter("order") == Some("newest") {
+        if ctx.parameter("order") == Some("newest") {
             return Err(bad_parameter(
                 "order",
                 "must be oldest: an export begins with the oldest event",
             ));
         }
     }
-    Ok(wanted)
+    Ok(requested)
 }
 
 /// True for a quality of zero.
-fn is_refused(part: &str) -> bool {
+fn is_zero_quality(part: &str) -> bool {
     part.strip_prefix("q=")
         .is_some_and(|quality| quality.starts_with('0') && quality.trim_end_matches(['0', '.']).is_empty())
 }
 
 /// Begins the export. The chain ends where it ended when this was called.
-pub(super) async fn export(app: &App, subject: Subject) -> Result<Response<Body>, Problem> {
-    let (head, cluster) = app.list(|view| Ok((view.audit_head()?, view.cluster()?))).await?;
+pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Body>, Problem> {
+    let (head, cluster) = app
+        .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?)))
+        .await?;
     let Some(cluster) = cluster else {
         return Err(Problem::new(
             ProblemType::NotInitialised,
@@ -87,86 +89,89 @@ pub(super) async fn export(app: &App, subject: Subject) -> Result<Response<Body>
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id: cluster.cluster_id.clone(),
-        namespace: subject.namespace.clone(),
-        filtered: subject.filtered,
+        namespace: scope.namespace.clone(),
+        filtered: scope.filtered,
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
         tracing::error!(%error, "an export cannot be written as JSON");
         Problem::new(ProblemType::Internal, "the export cannot be written as JSON")
     })?;
-    let walk = Walk {
+    let exporter = AuditExporter {
         state: app.reader.state().clone(),
-        places: Arc::clone(&app.audit_walks),
-        subject,
+        permits: Arc::clone(&app.audit_walks),
+        scope,
         head,
         last: None,
         lines: first,
-        counted: 0,
+        exported: 0,
         hidden: 0,
         is_done: false,
     };
-    let chunks = futures::stream::try_unfold(walk, Walk::next);
+    let chunks = futures::stream::try_unfold(exporter, AuditExporter::next_chunk);
     let mut response = Response::new(Body::from_stream(chunks));
     *response.status_mut() = StatusCode::OK;
     let headers = response.headers_mut();
-    headers.insert(http::header::CONTENT_TYPE, HeaderValue::from_static(LINES[0]));
+    headers.insert(
+        http::header::CONTENT_TYPE,
+        HeaderValue::from_static(EXPORT_MEDIA_TYPES[0]),
+    );
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    reply::mark_negotiated(&mut response);
+    reply::set_vary_accept(&mut response);
     Ok(response)
 }
 
 /// How far an export is.
-struct Walk {
+struct AuditExporter {
     state: StateReader,
-    places: Arc<Semaphore>,
-    subject: Subject,
+    permits: Arc<Semaphore>,
+    scope: ExportScope,
     head: AuditHead,
     last: Option<AuditPosition>,
     /// Lines that are not sent yet.
     lines: Vec<u8>,
-    counted: u64,
+    exported: u64,
     hidden: u64,
     is_done: bool,
 }
 
-impl Walk {
+impl AuditExporter {
     /// The next lines; none behind the last. An error breaks the connection, and the export has no end then.
-    async fn next(mut self) -> io::Result<Option<(Bytes, Self)>> {
+    async fn next_chunk(mut self) -> io::Result<Option<(Bytes, Self)>> {
         if self.is_done {
             return Ok(None);
         }
         // Only who reads holds a place: one who is slow to take the lines keeps nobody waiting.
-        let place = Arc::clone(&self.places).acquire_owned().await;
-        let walked = tokio::task::spawn_blocking(move || {
+        let permit = Arc::clone(&self.permits).acquire_owned().await;
+        let task = tokio::task::spawn_blocking(move || {
             let state = self.state.clone();
-            let read = state.read(|view| self.read(view));
-            drop(place);
+            let read = state.read(|view| self.read_batch(view));
+            drop(permit);
             read.map(|()| self)
         });
-        let mut walk = walked.await.map_err(io::Error::other)?.inspect_err(|error| {
+        let mut exporter = task.await.map_err(io::Error::other)?.inspect_err(|error| {
             tracing::error!(error = with_causes(error), "an audit export failed");
         })?;
-        let lines = std::mem::take(&mut walk.lines);
-        Ok(Some((lines.into(), walk)))
+        let lines = std::mem::take(&mut exporter.lines);
+        Ok(Some((lines.into(), exporter)))
     }
 
     /// Writes the next events, and the end behind the last.
-    fn read(&mut self, view: &SnapshotView<'_>) -> io::Result<()> {
-        let (mut failed, counted) = (None, self.counted);
-        if counted < self.head.count {
+    fn read_batch(&mut self, view: &SnapshotView<'_>) -> io::Result<()> {
+        let (mut failed, exported_before) = (None, self.exported);
+        if exported_before < self.head.count {
             let range = AuditRange {
                 from: self.last.map_or(Bound::Unbounded, Bound::Excluded),
                 to: Bound::Unbounded,
                 order: Order::OldestFirst,
-                limit: EVENTS_AT_ONCE,
-                walk: EVENTS_AT_ONCE,
+                limit: BATCH_SIZE,
+                walk: BATCH_SIZE,
             };
             let page = view.audit_below(&NamespacePath::root(), range, |event| {
-                if self.counted == self.head.count {
+                if self.exported == self.head.count {
                     return FilterAction::End;
                 }
-                failed = failed.take().or_else(|| self.write(event).err());
+                failed = failed.take().or_else(|| self.write_event(event).err());
                 FilterAction::PassOver
             });
             page.map_err(io::Error::other)?;
@@ -174,7 +179,7 @@ impl Walk {
         if let Some(error) = failed {
             return Err(error.into());
         }
-        if self.counted == self.head.count {
+        if self.exported == self.head.count {
             self.is_done = true;
             let end = AuditLine::End(AuditEnd {
                 count: self.head.count,
@@ -182,22 +187,22 @@ impl Walk {
                 hash: self.head.hash,
             });
             end.write(&mut self.lines)?;
-        } else if self.counted == counted {
+        } else if self.exported == exported_before {
             return Err(io::Error::other("the state has fewer events than its head says"));
         }
         Ok(())
     }
 
-    fn write(&mut self, event: &AuditEvent) -> Result<(), serde_json::Error> {
+    fn write_event(&mut self, event: &AuditEvent) -> Result<(), serde_json::Error> {
         let namespace = &event.resource.namespace;
-        let is_inside = *namespace == self.subject.namespace || namespace.is_below(&self.subject.namespace);
-        let line = if is_inside && (self.subject.is_visible)(event) {
+        let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
+        let line = if is_inside && (self.scope.is_visible)(event) {
             AuditLine::Event(Box::new(event.clone()))
         } else {
             self.hidden += 1;
             AuditLine::Hidden(event.stub())
         };
-        self.counted += 1;
+        self.exported += 1;
         self.last = Some(AuditPosition {
             index: event.position.index,
             seq: event.seq,

@@ -9,11 +9,11 @@ use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde::de::value::Error;
 
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 
 /// All of what is given must hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Filter {
+pub(super) struct AuditFilter {
     actor: Option<Principal>,
     key: Option<ConfigKey>,
     action: Option<AuditAction>,
@@ -24,16 +24,16 @@ pub(super) struct Filter {
     to: Option<Timestamp>,
 }
 
-impl Filter {
+impl AuditFilter {
     /// Parses the parameters of `call`.
-    pub(super) fn of(call: &Call) -> Result<Self, Problem> {
+    pub(super) fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
         let filter = Self {
-            actor: parse(call, "actor", Principal::parse)?,
-            key: parse(call, "key", ConfigKey::parse)?,
-            action: parse(call, "action", action)?,
-            request: parse(call, "request", RequestId::parse)?,
-            from: parse(call, "from", Timestamp::parse)?,
-            to: parse(call, "to", Timestamp::parse)?,
+            actor: parse_parameter(ctx, "actor", Principal::parse)?,
+            key: parse_parameter(ctx, "key", ConfigKey::parse)?,
+            action: parse_parameter(ctx, "action", parse_action)?,
+            request: parse_parameter(ctx, "request", RequestId::parse)?,
+            from: parse_parameter(ctx, "from", Timestamp::parse)?,
+            to: parse_parameter(ctx, "to", Timestamp::parse)?,
         };
         match (filter.from, filter.to) {
             (Some(from), Some(to)) if to < from => Err(bad_parameter("to", "must not be before from")),
@@ -79,16 +79,16 @@ impl Filter {
     }
 }
 
-fn parse<T, E: std::fmt::Display>(
-    call: &Call,
+fn parse_parameter<T, E: std::fmt::Display>(
+    ctx: &RequestContext,
     name: &'static str,
     parse: impl FnOnce(&str) -> Result<T, E>,
 ) -> Result<Option<T>, Problem> {
-    let parsed = call.parameter(name).map(parse).transpose();
+    let parsed = ctx.parameter(name).map(parse).transpose();
     parsed.map_err(|error| bad_parameter(name, &format!("is not valid: {error}")))
 }
 
-fn action(text: &str) -> Result<AuditAction, &'static str> {
+fn parse_action(text: &str) -> Result<AuditAction, &'static str> {
     let parsed: Result<_, Error> = AuditAction::deserialize(text.into_deserializer());
     parsed.map_err(|_| "no such action; docs/reference/audit-format.md lists them")
 }

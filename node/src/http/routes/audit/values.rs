@@ -16,12 +16,12 @@ use confman_store::{AuditPosition, Page, SnapshotView};
 use serde_json::value::RawValue;
 
 use crate::http::App;
-use crate::http::extract::call::storage_problem;
-use crate::raft::validate::Judge;
+use crate::http::extract::context::storage_problem;
+use crate::raft::validate::Validator;
 
 /// The actions that publish a version of a key. The versions and digests of other events are of schemas, drafts or
 /// governance, or did not change.
-const PUBLISHING: [AuditAction; 3] = [
+const PUBLISHING_ACTIONS: [AuditAction; 3] = [
     AuditAction::ConfigPublished,
     AuditAction::ConfigUnreviewed,
     AuditAction::ConfigRolledBack,
@@ -34,29 +34,29 @@ pub(super) async fn add(
     page: Page<AuditEvent, AuditPosition>,
 ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
     let validator = app.judge.clone();
-    app.list(move |view| {
-        let lookup = Lookup {
+    app.read_blocking(move |view| {
+        let loader = ValueLoader {
             view,
             validator: &validator,
             schemas: BTreeMap::new(),
             bytes: 0,
         };
-        Ok(lookup.page(page))
+        Ok(loader.load_page(page))
     })
     .await?
 }
 
-struct Lookup<'a, 'r> {
+struct ValueLoader<'a, 'r> {
     view: &'a SnapshotView<'r>,
-    validator: &'a Judge,
+    validator: &'a Validator,
     /// The result of [`masking_schemas`] for each namespace seen so far.
     schemas: BTreeMap<NamespacePath, Vec<SchemaSet>>,
     /// Size of the values read so far. Masked ones count too, since they come from the disk.
     bytes: usize,
 }
 
-impl Lookup<'_, '_> {
-    fn page(
+impl ValueLoader<'_, '_> {
+    fn load_page(
         mut self,
         page: Page<AuditEvent, AuditPosition>,
     ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
@@ -69,15 +69,15 @@ impl Lookup<'_, '_> {
                 index: event.position.index,
                 seq: event.seq,
             });
-            items.push(self.event(event)?);
+            items.push(self.load_event(event)?);
         }
         Ok(Page { items, next: page.next })
     }
 
-    fn event(&mut self, event: AuditEvent) -> Result<AuditEventWithValues, Problem> {
+    fn load_event(&mut self, event: AuditEvent) -> Result<AuditEventWithValues, Problem> {
         let (previous, new) = match (&event.resource.key, &event.change) {
-            (Some(key), Some(change)) if PUBLISHING.contains(&event.action) => {
-                let mut value = |number| self.value(&event.resource.namespace, key, number);
+            (Some(key), Some(change)) if PUBLISHING_ACTIONS.contains(&event.action) => {
+                let mut value = |number| self.load_value(&event.resource.namespace, key, number);
                 // A deletion has a version, but no digest and no value.
                 let previous = change.previous_digest.and(change.previous_version);
                 let new = change.new_digest.and(change.new_version);
@@ -93,7 +93,7 @@ impl Lookup<'_, '_> {
         })
     }
 
-    fn value(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<AuditValue, Problem> {
+    fn load_value(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<AuditValue, Problem> {
         let version = self.view.version(namespace, key, number);
         let version = version.map_err(|error| storage_problem(&error))?;
         let Some((is_secret, value)) = version.and_then(|version| Some((is_hidden(&version), version.value?))) else {
@@ -123,7 +123,7 @@ impl Lookup<'_, '_> {
 /// The schemas that can make a key of `namespace` secret: its own, and those of the descendants that inherit from it.
 fn masking_schemas(
     view: &SnapshotView<'_>,
-    validator: &Judge,
+    validator: &Validator,
     namespace: &NamespacePath,
 ) -> Result<Vec<SchemaSet>, Problem> {
     let descendants = inheriting_descendants(view, namespace).map_err(|error| storage_problem(&error))?;

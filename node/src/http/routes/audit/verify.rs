@@ -13,73 +13,75 @@ use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
 use http::Response;
 
-use super::position;
-use crate::auth::access::{Namespaces, may};
+use super::parse_position;
+use crate::auth::access::{Namespaces, is_allowed};
 use crate::http::App;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 use crate::http::extract::cursor;
 use crate::http::response::reply;
 
 /// Events that are read at once.
-const EVENTS_AT_ONCE: usize = 256;
+const BATCH_SIZE: usize = 256;
 
 /// How far the walk is.
 #[derive(Default)]
-struct Walk {
+struct ChainVerifier {
     chain: Chain,
     last: Option<AuditPosition>,
     broken: Option<ChainError>,
 }
 
 /// Walks from the first event, or from where the cursor says, to the head that the state has now.
-pub async fn verify(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let start = cursor::decode(call)?.map(|text| start(&text)).transpose()?;
-    let actor = call.actor()?;
+pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let start = cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?;
+    let actor = ctx.actor()?;
     let root = NamespacePath::root();
-    let may_read = |namespaces: &Namespaces| may(namespaces, actor, Action::ReadPublished, &root);
-    let seen = app.fresh_for(call, may_read).await?;
+    let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &root);
+    let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let namespaces = app.reader.state().namespaces();
     if !may_read(&namespaces) {
         let detail = "the path names no namespace that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail));
     }
-    if !may(&namespaces, actor, Action::Govern, &root) {
+    if !is_allowed(&namespaces, actor, Action::Govern, &root) {
         let detail = "only an admin of / may have the whole chain verified";
         return Err(Problem::new(ProblemType::Forbidden, detail));
     }
-    let (head, mut walk) = app.list(move |view| begin(view, start)).await?;
-    let first = walk.chain.count();
+    let (head, mut verifier) = app.read_blocking(move |view| begin(view, start)).await?;
+    let first = verifier.chain.count();
     let end = head.count.min(first.saturating_add(limits::AUDIT_VERIFY.value as u64));
-    while walk.broken.is_none() && walk.chain.count() < end {
-        let place = app.audit_walks.acquire().await;
+    while verifier.broken.is_none() && verifier.chain.count() < end {
+        let permit = app.audit_walks.acquire().await;
         let head = head.clone();
-        walk = app.list(move |view| walk.on(view, &head)).await?;
-        drop(place);
+        verifier = app
+            .read_blocking(move |view| verifier.verify_batch(view, &head))
+            .await?;
+        drop(permit);
     }
-    reply::json_as_of(seen, &view(call, &head, &walk))
+    reply::json_with_freshness(read_point, &to_view(ctx, &head, &verifier))
 }
 
 /// Walks all of the chain that `state` has; how many events that are.
-pub(crate) fn walk_through(state: &StateReader) -> Result<Result<u64, ChainError>, ReadError> {
+pub(crate) fn verify_chain(state: &StateReader) -> Result<Result<u64, ChainError>, ReadError> {
     state.read(|view| {
-        let (head, mut walk) = begin(view, None)?;
-        while walk.broken.is_none() && walk.chain.count() < head.count {
-            walk = walk.on(view, &head)?;
+        let (head, mut verifier) = begin(view, None)?;
+        while verifier.broken.is_none() && verifier.chain.count() < head.count {
+            verifier = verifier.verify_batch(view, &head)?;
         }
-        let ended = walk.broken.map_or_else(|| walk.chain.finish(&head), Err);
+        let ended = verifier.broken.map_or_else(|| verifier.chain.finish(&head), Err);
         Ok(ended.map(|()| head.count))
     })
 }
 
-fn view(call: &Call, head: &AuditHead, walk: &Walk) -> AuditVerifyView {
-    let count = walk.chain.count();
+fn to_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVerifier) -> AuditVerifyView {
+    let count = verifier.chain.count();
     let complete = count >= head.count;
-    let mut broken = walk.broken.clone();
+    let mut broken = verifier.broken.clone();
     if complete && broken.is_none() {
-        broken = walk.chain.finish(head).err();
+        broken = verifier.chain.finish(head).err();
     }
-    let goes_on = !complete && broken.is_none();
-    let next = walk.last.filter(|_| goes_on);
+    let has_more = !complete && broken.is_none();
+    let next = verifier.last.filter(|_| has_more);
     AuditVerifyView {
         ok: broken.is_none(),
         complete,
@@ -93,21 +95,24 @@ fn view(call: &Call, head: &AuditHead, walk: &Walk) -> AuditVerifyView {
             event: error.event().map(str::to_owned),
             detail: error.to_string(),
         }),
-        next_cursor: next.map(|AuditPosition { index, seq }| cursor::encode(call, &format!("{count}.{index}.{seq}"))),
+        next_cursor: next.map(|AuditPosition { index, seq }| cursor::encode(ctx, &format!("{count}.{index}.{seq}"))),
     }
 }
 
 /// Number of events before the walk, and the last of them. Whoever forges it deceives nobody else.
-fn start(text: &str) -> Result<(u64, AuditPosition), Problem> {
-    let (count, place) = text.split_once('.').ok_or_else(cursor::foreign)?;
-    let count = count.parse().map_err(|_| cursor::foreign())?;
-    Ok((count, position(place)?))
+fn parse_cursor(text: &str) -> Result<(u64, AuditPosition), Problem> {
+    let (count, rest) = text.split_once('.').ok_or_else(cursor::invalid_cursor)?;
+    let count = count.parse().map_err(|_| cursor::invalid_cursor())?;
+    Ok((count, parse_position(rest)?))
 }
 
-fn begin(view: &SnapshotView<'_>, start: Option<(u64, AuditPosition)>) -> Result<(AuditHead, Walk), ReadError> {
+fn begin(
+    view: &SnapshotView<'_>,
+    start: Option<(u64, AuditPosition)>,
+) -> Result<(AuditHead, ChainVerifier), ReadError> {
     let head = view.audit_head()?;
     let Some((count, at)) = start else {
-        return Ok((head, Walk::default()));
+        return Ok((head, ChainVerifier::default()));
     };
     let range = AuditRange {
         from: Bound::Included(at),
@@ -117,23 +122,23 @@ fn begin(view: &SnapshotView<'_>, start: Option<(u64, AuditPosition)>) -> Result
         walk: 1,
     };
     let page = view.audit_below(&NamespacePath::root(), range, |_| FilterAction::Keep)?;
-    let walk = page.items.first().map(|last| Walk {
+    let verifier = page.items.first().map(|last| ChainVerifier {
         chain: Chain::after(count, last),
         last: Some(at),
         broken: None,
     });
-    Ok((head, walk.unwrap_or_default()))
+    Ok((head, verifier.unwrap_or_default()))
 }
 
-impl Walk {
+impl ChainVerifier {
     /// Walks the next events. One that is missing at the end shows as a chain that ends too early.
-    fn on(mut self, view: &SnapshotView<'_>, head: &AuditHead) -> Result<Self, ReadError> {
+    fn verify_batch(mut self, view: &SnapshotView<'_>, head: &AuditHead) -> Result<Self, ReadError> {
         let range = AuditRange {
             from: self.last.map_or(Bound::Unbounded, Bound::Excluded),
             to: Bound::Unbounded,
             order: Order::OldestFirst,
-            limit: EVENTS_AT_ONCE,
-            walk: EVENTS_AT_ONCE,
+            limit: BATCH_SIZE,
+            walk: BATCH_SIZE,
         };
         let before = self.chain.count();
         view.audit_below(&NamespacePath::root(), range, |event| {

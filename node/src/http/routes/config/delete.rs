@@ -10,15 +10,15 @@ use http::{Response, StatusCode};
 use super::super::write;
 use super::PREFIX;
 use crate::http::App;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 use crate::http::response::negotiate;
 
 /// Writes a tombstone, where the namespace does not require approval.
-pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
-    let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
-    let warnings = write::warnings(app, call, &target, || Ok(None)).await?;
+pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::precondition(ctx.headers())?;
+    let incoming = write::begin(app, ctx, body, Action::Publish, &target.namespace).await?;
+    let warnings = write::warnings(app, ctx, &target, || Ok(None)).await?;
     let command = Command::DeleteEntry(DeleteEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -26,8 +26,8 @@ pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>
         expected,
         verdict: None,
     });
-    let accepted = write::propose(app, incoming, command).await?;
-    let mut view = write::written(target, &accepted.outcome)?;
+    let result = write::propose(app, incoming, command).await?;
+    let mut view = write::written_view(target, &result.outcome)?;
     view.warnings = warnings;
-    write::answer(StatusCode::OK, &view, accepted.index)
+    write::json_response(StatusCode::OK, &view, result.index)
 }

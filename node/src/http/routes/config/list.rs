@@ -14,82 +14,82 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, P
 use http::Response;
 
 use super::App;
-use crate::auth::access::{Namespaces, may};
-use crate::auth::known::Known;
-use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::auth::access::{Namespaces, is_allowed};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::decrypt_version;
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
-use crate::http::open;
 use crate::http::response::{listing, reply};
-use crate::raft::read::Seen;
+use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 
 /// Most bytes that a page without values reads: only one value is in memory at a time, but each comes from the disk.
-const READ_BYTES: usize = 8 * PageBudget::BYTES;
+const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 
 /// Pages of the audit log that are searched for a change set; a listing that paused for longer restarts.
 const MAX_AUDIT_PAGES: usize = 100;
 
 /// What is listed, and for whom.
 struct Listing {
-    caller: Known,
+    caller: AuthenticatedCaller,
     namespace: NamespacePath,
-    start: Place,
+    start: ListPosition,
     recursive: bool,
     /// What opens sealed values, where values are asked for.
-    values: Option<Secrets>,
+    secrets: Option<Secrets>,
     prefix: String,
 }
 
 /// Where a listing goes on: behind this key of this namespace.
-struct Place {
+struct ListPosition {
     namespace: NamespacePath,
     key: Option<ConfigKey>,
 }
 
 /// The beginning of a page as JSON, and where the next one begins.
-struct Listed {
+struct PartialPage {
     body: Vec<u8>,
-    next: Option<Place>,
+    next: Option<ListPosition>,
 }
 
 /// One page of `namespace`, which the caller may read.
 pub(super) async fn list(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     namespace: &NamespacePath,
-    seen: Seen,
+    read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    if call.parameter("version").is_some() {
+    if ctx.parameter("version").is_some() {
         return Err(bad_parameter("version", "is for keys; the path names a namespace"));
     }
-    let limit = call.page_limit()?;
-    let with_values = call.flag("values")?;
-    let (start, since) = start_of(call, namespace)?;
+    let limit = ctx.page_limit()?;
+    let with_values = ctx.flag("values")?;
+    let (start, since) = start_position(ctx, namespace)?;
     if since.is_some_and(|since| since > app.judge.applied().index) {
         // The last page came from a node that is ahead of this one.
-        app.caught_up().await?;
+        app.read_barrier().await?;
     }
     let listing = Listing {
-        caller: call.actor()?.clone(),
+        caller: ctx.actor()?.clone(),
         namespace: namespace.clone(),
         start,
-        recursive: call.flag("recursive")?,
-        values: with_values.then(|| app.judge.secrets().clone()),
-        prefix: call.parameter("prefix").unwrap_or("").to_owned(),
+        recursive: ctx.flag("recursive")?,
+        secrets: with_values.then(|| app.judge.secrets().clone()),
+        prefix: ctx.parameter("prefix").unwrap_or("").to_owned(),
     };
-    let page = app.list(move |view| {
+    let page = app.read_blocking(move |view| {
         let is_torn = since.map(|since| listing.has_change_set(view, since)).transpose()?;
         let index = view.applied().map_or(0, |applied| applied.index);
         Ok((listing.collect(view, limit)?, is_torn == Some(true), index))
     });
-    let (listed, is_torn, index) = page.await?;
+    let (partial, is_torn, index) = page.await?;
     if is_torn {
         let detail = "a change set may have been published since the last page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
-    let Listed { mut body, next } = listed?;
+    let PartialPage { mut body, next } = partial?;
     let suffix = cursor::state_suffix(app.reader.state(), index);
-    let next_cursor = next.map(|place| cursor::encode(call, &(place.text() + &suffix)));
+    let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
     let pagination = Pagination {
         limit,
@@ -98,12 +98,12 @@ pub(super) async fn list(
     };
     serde_json::to_writer(&mut body, &pagination).map_err(|error| storage_problem(&error))?;
     body.push(b'}');
-    let mut response = listing::from_json(call.headers(), body).await?;
+    let mut response = listing::from_json(ctx.headers(), body).await?;
     if with_values {
         // There may be a secret among them.
-        reply::mark_secret(&mut response);
+        reply::set_no_store(&mut response);
     }
-    reply::mark_seen(&mut response, seen);
+    reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
@@ -145,15 +145,15 @@ impl Listing {
     }
 
     /// The beginning of a page: the live versions of the namespaces, in order of path and key, from one state.
-    fn collect(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<Listed, Problem>, ReadError> {
+    fn collect(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
         let next = self.walk(view, limit, |version| {
             if written.is_ok() {
-                written = self.write(version, &mut body);
+                written = self.write_item(version, &mut body);
             }
         })?;
-        Ok(written.map(|()| Listed { body, next }))
+        Ok(written.map(|()| PartialPage { body, next }))
     }
 
     /// Hands the live versions to `take`; all namespaces share one page's room. Where the next page begins.
@@ -162,54 +162,54 @@ impl Listing {
         view: &SnapshotView<'_>,
         limit: usize,
         mut take: impl FnMut(Version),
-    ) -> Result<Option<Place>, ReadError> {
-        let mut room = PageBudget {
+    ) -> Result<Option<ListPosition>, ReadError> {
+        let mut budget = PageBudget {
             items: limit,
-            bytes: if self.values.is_some() {
+            bytes: if self.secrets.is_some() {
                 PageBudget::BYTES
             } else {
-                READ_BYTES
+                MAX_READ_BYTES
             },
         };
-        for namespace in self.visible(view.namespaces()) {
-            let place = |key| Place {
+        for namespace in self.visible_namespaces(view.namespaces()) {
+            let position = |key| ListPosition {
                 namespace: namespace.clone(),
                 key,
             };
-            if room.is_used_up() {
-                return Ok(Some(place(None)));
+            if budget.is_used_up() {
+                return Ok(Some(position(None)));
             }
             let range = LiveRange {
                 namespace,
                 prefix: &self.prefix,
                 after: self.start.key.as_ref().filter(|_| *namespace == self.start.namespace),
             };
-            let left = view.live_versions(range, &mut room, &mut take)?;
-            if left.is_some() {
-                return Ok(Some(place(left)));
+            let last_key = view.live_versions(range, &mut budget, &mut take)?;
+            if last_key.is_some() {
+                return Ok(Some(position(last_key)));
             }
         }
         Ok(None)
     }
 
-    fn visible<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {
+    fn visible_namespaces<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {
         let top = &self.namespace;
         namespaces
             .range(self.start.namespace.clone()..)
             .map(|(path, _)| path)
             .take_while(move |path| self.recursive || *path == top)
             .filter(move |path| *path == top || path.is_below(top))
-            .filter(|path| may(namespaces, &self.caller, Action::ReadPublished, path))
+            .filter(|path| is_allowed(namespaces, &self.caller, Action::ReadPublished, path))
     }
 
     /// Appends one item as JSON, its value as a read of it alone shows it.
-    fn write(&self, version: Version, body: &mut Vec<u8>) -> Result<(), Problem> {
+    fn write_item(&self, version: Version, body: &mut Vec<u8>) -> Result<(), Problem> {
         let end = body.len();
         if body.last() != Some(&b'[') {
             body.push(b',');
         }
-        let written = if let Some(secrets) = &self.values {
-            render(&open(secrets, version)?, body)
+        let written = if let Some(secrets) = &self.secrets {
+            render(&decrypt_version(secrets, version)?, body)
         } else {
             let view = KeyView::of(&version);
             view.is_some_and(|view| serde_json::to_writer(&mut *body, &view).is_ok())
@@ -221,25 +221,25 @@ impl Listing {
     }
 }
 
-impl Place {
-    fn text(&self) -> String {
+impl ListPosition {
+    fn to_cursor_text(&self) -> String {
         let key = self.key.as_ref().map_or("", ConfigKey::as_str);
         format!("{} {key}", self.namespace)
     }
 }
 
 /// The place that the cursor names, or the beginning, and the log index of the last page where the cursor has it.
-fn start_of(call: &Call, namespace: &NamespacePath) -> Result<(Place, Option<u64>), Problem> {
-    let Some(text) = cursor::decode(call)? else {
+fn start_position(ctx: &RequestContext, namespace: &NamespacePath) -> Result<(ListPosition, Option<u64>), Problem> {
+    let Some(text) = cursor::decode(ctx)? else {
         let namespace = namespace.clone();
-        return Ok((Place { namespace, key: None }, None));
+        return Ok((ListPosition { namespace, key: None }, None));
     };
-    let (path, rest) = text.split_once(' ').ok_or_else(cursor::foreign)?;
+    let (path, rest) = text.split_once(' ').ok_or_else(cursor::invalid_cursor)?;
     let (key, since) = cursor::split_state(rest)?;
     let key = match key {
         "" => None,
-        key => Some(ConfigKey::parse(key).map_err(|_| cursor::foreign())?),
+        key => Some(ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?),
     };
-    let namespace = NamespacePath::parse(path).map_err(|_| cursor::foreign())?;
-    Ok((Place { namespace, key }, since))
+    let namespace = NamespacePath::parse(path).map_err(|_| cursor::invalid_cursor())?;
+    Ok((ListPosition { namespace, key }, since))
 }

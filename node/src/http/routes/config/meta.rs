@@ -16,56 +16,56 @@ use super::super::write;
 use super::PREFIX;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, not_found, storage_problem};
+use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 
 /// The suffix of the path.
 pub const SUFFIX: &str = target::META;
 
 /// How often a change is made once more because somebody else has changed the same key in between.
-const MOST_TRIES: u32 = 8;
+const MAX_ATTEMPTS: u32 = 8;
 
 /// What is said about a key.
 pub fn read(app: &App, target: &KeyTarget) -> Result<Response<Body>, Problem> {
-    reply::json(&said(app, target)?)
+    reply::json(&load_meta(app, target)?)
 }
 
-fn said(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta, Problem> {
+fn load_meta(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta, Problem> {
     let entry = app.reader.state().read(|view| view.entry(namespace, key));
     let entry = entry.map_err(|error| storage_problem(&error))?;
     Ok(entry.ok_or_else(not_found)?.meta)
 }
 
 /// Changes the fields that the body names (RFC 7396); what clears `final` or a pin waits for others.
-pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let path = target::strip_route_prefix(call.path(), PREFIX);
+pub async fn describe(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
         let detail = "only a key's metadata can be patched: the path must end with :meta";
         Problem::new(ProblemType::InvalidPath, detail)
             .field("path")
             .limit("…/{key}:meta")
     })?;
-    let incoming = write::begin(app, call, body, Action::Govern, &target.namespace).await?;
+    let incoming = write::begin(app, ctx, body, Action::Govern, &target.namespace).await?;
     let changes: MetaPatch = body::parse_request(&incoming.bytes)?;
-    for _ in 0..MOST_TRIES {
+    for _ in 0..MAX_ATTEMPTS {
         // What the body does not name must stay as it is, also where another node has just changed it.
-        app.caught_up().await?;
-        let before = said(app, &target)?;
+        app.read_barrier().await?;
+        let before = load_meta(app, &target)?;
         let expected = Precondition::Digest(Digest::of_canonical(&before));
-        let described = changes.clone().apply_to(before);
+        let patched = changes.clone().apply_to(before);
         let command = Command::DescribeEntry(DescribeEntry {
             actor: incoming.actor.clone(),
             namespace: target.namespace.clone(),
             key: target.key.clone(),
-            meta: described.clone(),
+            meta: patched.clone(),
             expected,
             verdict: None,
         });
         match write::propose(app, incoming.clone(), command).await {
-            Ok(accepted) if matches!(accepted.outcome, Outcome::EntryDescribed) => {
-                return write::answer(StatusCode::OK, &described, accepted.index);
+            Ok(result) if matches!(result.outcome, Outcome::EntryDescribed) => {
+                return write::json_response(StatusCode::OK, &patched, result.index);
             }
-            Ok(accepted) => return write::pending(accepted),
+            Ok(result) => return write::pending_response(result),
             Err(problem) if problem.kind() == Some(ProblemType::PreconditionFailed) => {}
             Err(problem) => return Err(problem),
         }

@@ -6,28 +6,28 @@ use confman_api::problem::Problem;
 use confman_core::ids::NamespacePath;
 use http::Response;
 
-use super::shown;
+use super::draft_view;
 use crate::http::App;
-use crate::http::extract::call::Call;
+use crate::http::extract::context::RequestContext;
 use crate::http::extract::cursor;
 use crate::http::response::listing;
-use crate::raft::read::Seen;
+use crate::raft::read::ReadPoint;
 
 /// One page of `namespace`, whose drafts the caller may read.
 pub(super) async fn list(
     app: &App,
-    call: &Call,
+    ctx: &RequestContext,
     namespace: &NamespacePath,
-    seen: Seen,
+    read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let limit = call.page_limit()?;
-    let after = cursor::decode_key(call)?;
+    let limit = ctx.page_limit()?;
+    let after = cursor::decode_key(ctx)?;
     let namespace = namespace.clone();
     let page = app
-        .list(move |view| view.drafts(&namespace, after.as_ref(), limit))
+        .read_blocking(move |view| view.drafts(&namespace, after.as_ref(), limit))
         .await?;
-    let next_cursor = page.next.map(|key| cursor::encode(call, key.as_str()));
-    let items = page.items.into_iter().map(|draft| shown(app, draft));
+    let next_cursor = page.next.map(|key| cursor::encode(ctx, key.as_str()));
+    let items = page.items.into_iter().map(|draft| draft_view(app, draft));
     let page = Page::new(items.collect::<Result<Vec<_>, _>>()?, limit, next_cursor);
-    listing::as_of(call.headers(), seen, page).await
+    listing::respond(ctx.headers(), read_point, page).await
 }

@@ -9,13 +9,13 @@ use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::changes;
-use crate::raft::validate::{Judge, MayRead};
+use crate::raft::validate::{MayRead, Validator};
 
 /// Most indirect changes that are listed.
 const MAX_LISTED: usize = 200;
 
 /// Names the affected descendants that the caller may read, and counts the others.
-pub(super) fn of(effect: &Effect, may_read: MayRead<'_>) -> ImpactView {
+pub(super) fn impact_view(effect: &Effect, may_read: MayRead<'_>) -> ImpactView {
     let paths = effect.affected_descendants().map(|view| view.path().clone());
     let (namespaces, hidden): (Vec<_>, Vec<_>) = paths.partition(|path| may_read(path));
     ImpactView {
@@ -26,7 +26,7 @@ pub(super) fn of(effect: &Effect, may_read: MayRead<'_>) -> ImpactView {
 
 /// The values that `request` changes through `final` or `inherit`. A descendant is listed only where it differs from the namespace.
 pub(super) fn indirect_changes(
-    judge: &Judge,
+    validator: &Validator,
     state: &SnapshotView<'_>,
     request: &PublishRequest,
     effect: &Effect,
@@ -51,10 +51,13 @@ pub(super) fn indirect_changes(
             if listed.len() == MAX_LISTED {
                 return Ok(listed);
             }
-            let (schemas, requested) = (judge.schemas_in(state, view.path()).ok(), requested.get(change.key()));
+            let (schemas, requested) = (
+                validator.schemas_in(state, view.path()).ok(),
+                requested.get(change.key()),
+            );
             let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_hidden())
                 || requested.is_some_and(RequestedChange::is_hidden);
-            let result = changes::of_effect(state, change, requested.and_then(|it| it.value))?;
+            let result = changes::diff_for_effect(state, change, requested.and_then(|it| it.value))?;
             listed.push(result.mask_if(is_secret).view(view.path()));
         }
     }

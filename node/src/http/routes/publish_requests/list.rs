@@ -17,73 +17,73 @@ use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
 
-use crate::auth::access::{Namespaces, lineage, may};
-use crate::auth::known::Known;
+use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::listing;
 
 /// Most bytes of requests that are read for one page.
-const READ_BYTES: usize = 8 * PageBudget::BYTES;
+const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 
 /// Log index of the submission, and id.
-type Place = (u64, RequestId);
+type ListPosition = (u64, RequestId);
 
 /// Which requests are listed, and for whom.
 struct Listing {
-    actor: Known,
+    actor: AuthenticatedCaller,
     below: NamespacePath,
     state: Option<RequestState>,
     submitter: Option<Principal>,
     waiting_for_me: bool,
-    before: Option<Place>,
+    before: Option<ListPosition>,
 }
 
 /// One page. Only so many requests are looked at, so a page may have few items, or none, and not be the last.
-pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let limit = call.page_limit()?;
-    let listing = Listing::of(call)?;
-    let named = call.parameter("namespace").is_some();
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let limit = ctx.page_limit()?;
+    let listing = Listing::from_query(ctx)?;
+    let has_namespace = ctx.parameter("namespace").is_some();
     let may_wait = |namespaces: &Namespaces| {
         let reads_any = || namespaces.keys().any(|path| listing.may_read(namespaces, path));
-        listing.may_list(namespaces) || (!named && reads_any())
+        listing.may_list(namespaces) || (!has_namespace && reads_any())
     };
-    let seen = app.fresh_for(call, may_wait).await?;
+    let read_point = app.wait_for_consistency(ctx, may_wait).await?;
     // Who names no namespace is shown what they may read of all.
-    if named && !listing.may_list(&app.reader.state().namespaces()) {
+    if has_namespace && !listing.may_list(&app.reader.state().namespaces()) {
         let detail = "the parameter namespace names none that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail).field("namespace"));
     }
-    let page = app.list(move |view| listing.collect(view, limit)).await?;
+    let page = app.read_blocking(move |view| listing.collect(view, limit)).await?;
     let next_cursor = page
         .next
-        .map(|(submitted, id)| cursor::encode(call, &format!("{submitted}.{id}")));
-    listing::as_of(call.headers(), seen, Page::new(page.items, limit, next_cursor)).await
+        .map(|(submitted, id)| cursor::encode(ctx, &format!("{submitted}.{id}")));
+    listing::respond(ctx.headers(), read_point, Page::new(page.items, limit, next_cursor)).await
 }
 
 impl Listing {
-    fn of(call: &Call) -> Result<Self, Problem> {
-        let below = match call.parameter("namespace") {
+    fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
+        let below = match ctx.parameter("namespace") {
             None => NamespacePath::root(),
             Some(text) => NamespacePath::parse(text)
                 .map_err(|error| bad_parameter("namespace", &format!("is no namespace: {error}")))?,
         };
-        let state = call.parameter("state").map(state_named).transpose()?;
-        let submitter = call.parameter("submitter").map(Principal::parse).transpose();
+        let state = ctx.parameter("state").map(parse_state).transpose()?;
+        let submitter = ctx.parameter("submitter").map(Principal::parse).transpose();
         let submitter = submitter.map_err(|error| bad_parameter("submitter", &format!("is no principal: {error}")))?;
-        let waiting_for_me = match call.parameter("waiting-for") {
+        let waiting_for_me = match ctx.parameter("waiting-for") {
             None => false,
             Some("me") => true,
             Some(_) => return Err(bad_parameter("waiting-for", "must be me")),
         };
         Ok(Self {
-            actor: call.actor()?.clone(),
+            actor: ctx.actor()?.clone(),
             below,
             state,
             submitter,
             waiting_for_me,
-            before: cursor::decode(call)?.map(|text| place(&text)).transpose()?,
+            before: cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?,
         })
     }
 
@@ -92,11 +92,11 @@ impl Listing {
     }
 
     fn may_read(&self, namespaces: &Namespaces, path: &NamespacePath) -> bool {
-        may(namespaces, &self.actor, Action::ReadPublished, path)
+        is_allowed(namespaces, &self.actor, Action::ReadPublished, path)
     }
 
     /// Whether only requests that are still open can be on the page.
-    fn is_of_open_ones(&self) -> bool {
+    fn is_open_only(&self) -> bool {
         self.waiting_for_me || self.state.is_some_and(|state| !state.is_final())
     }
 
@@ -104,21 +104,21 @@ impl Listing {
         &self,
         view: &SnapshotView<'_>,
         limit: usize,
-    ) -> Result<confman_store::Page<PublishRequestItem, Place>, ReadError> {
+    ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
         let range = RequestRange {
             below: &self.below,
-            only_open: self.is_of_open_ones(),
+            only_open: self.is_open_only(),
             before: self.before.as_ref(),
         };
-        let mut room = PageBudget {
+        let mut budget = PageBudget {
             items: limits::REQUESTS_LOOKED_AT.value,
-            bytes: READ_BYTES,
+            bytes: MAX_READ_BYTES,
         };
         let cluster = view.cluster()?;
-        view.requests_below(range, limit, &mut room, |request| {
+        view.requests_below(range, limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && self.may_read(view.namespaces(), &request.namespace)
-                && (!self.waiting_for_me || self.waits(&request, view.namespaces(), cluster.as_ref()));
+                && (!self.waiting_for_me || self.awaits_caller(&request, view.namespaces(), cluster.as_ref()));
             is_listed.then(|| PublishRequestItem::of(&request))
         })
     }
@@ -129,17 +129,22 @@ impl Listing {
             Some(cluster) => cluster.identity.canonical(login),
             None => login.clone(),
         };
-        let by_submitter = |wanted: &Principal| person(wanted) == person(&request.requested_by);
+        let by_submitter = |submitter: &Principal| person(submitter) == person(&request.requested_by);
         self.state.is_none_or(|state| state == request.state) && self.submitter.as_ref().is_none_or(by_submitter)
     }
 
-    fn waits(&self, request: &PublishRequest, namespaces: &Namespaces, cluster: Option<&Arc<ClusterRecord>>) -> bool {
+    fn awaits_caller(
+        &self,
+        request: &PublishRequest,
+        namespaces: &Namespaces,
+        cluster: Option<&Arc<ClusterRecord>>,
+    ) -> bool {
         let lineage = lineage(namespaces, &request.namespace);
         cluster.is_some_and(|cluster| waits_for(request, &lineage, &cluster.identity, &self.actor.login))
     }
 }
 
-fn state_named(text: &str) -> Result<RequestState, Problem> {
+fn parse_state(text: &str) -> Result<RequestState, Problem> {
     let found = RequestState::ALL.into_iter().find(|state| state.to_string() == text);
     found.ok_or_else(|| {
         let names = RequestState::ALL.map(|state| state.to_string());
@@ -147,9 +152,9 @@ fn state_named(text: &str) -> Result<RequestState, Problem> {
     })
 }
 
-fn place(cursor: &str) -> Result<Place, Problem> {
+fn parse_cursor(cursor: &str) -> Result<ListPosition, Problem> {
     let parsed = cursor
         .split_once('.')
         .and_then(|(submitted, id)| Some((submitted.parse().ok()?, RequestId::parse(id).ok()?)));
-    parsed.ok_or_else(cursor::foreign)
+    parsed.ok_or_else(cursor::invalid_cursor)
 }

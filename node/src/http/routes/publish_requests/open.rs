@@ -18,61 +18,61 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::super::write;
-use super::{PREFIX, restore, reviewed, written};
+use super::{PREFIX, restore, view_after_write, view_with_review};
 use crate::http::extract::body;
-use crate::http::extract::call::{Call, storage_problem};
+use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
-use crate::http::{App, off_thread};
-use crate::raft::validate::JudgeError;
+use crate::http::{App, run_blocking};
+use crate::raft::validate::ValidationError;
 
 /// Opens a publish request.
-pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let is_dry_run = call.flag("dryRun")?;
+pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let is_dry_run = ctx.flag("dryRun")?;
     // The body names the namespace, so it is read before anyone can say who may.
-    let bytes = body::read(call, body).await?;
-    body::expect_json(call.headers())?;
-    let (asked, is_list) = parse(&body::to_utf8(call.headers(), bytes.clone())?)?;
-    let incoming = write::begin(app, call, Body::from(bytes), Action::Submit, &asked.namespace).await?;
-    let mut expected_revision = asked.expected_revision;
-    let changes = match (asked.changes, &asked.reverts, asked.restore_to) {
-        (Some(changes), None, None) => changes_of(app, &asked.namespace, changes, is_list).await?,
-        (None, Some(id), None) => restore::reverting(app, &asked.namespace, id).await?,
+    let bytes = body::read(ctx, body).await?;
+    body::expect_json(ctx.headers())?;
+    let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
+    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Submit, &submission.namespace).await?;
+    let mut expected_revision = submission.expected_revision;
+    let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
+        (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
+        (None, Some(id), None) => restore::changes_to_revert(app, &submission.namespace, id).await?,
         (None, None, Some(time)) => {
-            let restore = restore::restoring(app, &asked.namespace, time).await?;
+            let restore = restore::plan_restore(app, &submission.namespace, time).await?;
             expected_revision = expected_revision.or(restore.revision);
             restore.changes
         }
         (Some(_) | None, _, _) => return Err(invalid_changes("give exactly one of changes, reverts and restoreTo")),
     };
-    check_count(changes.len())?;
-    let spec = RequestSpec::from_changes(asked.namespace.to_string(), changes);
+    check_key_count(changes.len())?;
+    let spec = RequestSpec::from_changes(submission.namespace.to_string(), changes);
     let command = Command::OpenRequest(OpenRequest {
         actor: incoming.actor.clone(),
         spec: RequestSpec {
-            reason: asked.reason,
-            on_behalf_of: asked.on_behalf_of,
+            reason: submission.reason,
+            on_behalf_of: submission.on_behalf_of,
             terms: Terms {
-                undo_window: asked.undo_window,
-                auto_undo: asked.auto_undo,
-                publish_at: asked.publish_at,
+                undo_window: submission.undo_window,
+                auto_undo: submission.auto_undo,
+                publish_at: submission.publish_at,
             },
             expected_revision,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
-        namespace: asked.namespace,
-        resubmits: asked.resubmits,
+        namespace: submission.namespace,
+        resubmits: submission.resubmits,
         verdict: None,
     });
     if is_dry_run {
-        return plan(app, call, command).await;
+        return dry_run(app, ctx, command).await;
     }
-    let accepted = write::propose(app, incoming, command).await?;
-    let Outcome::Request(request) = accepted.outcome else {
-        return Err(reply::unexpected(&accepted.outcome));
+    let result = write::propose(app, incoming, command).await?;
+    let Outcome::Request(request) = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
     };
     let location = HeaderValue::try_from(format!("{PREFIX}{}", request.id));
-    let view = written(app, call, *request, accepted.index).await?;
-    let mut response = write::answer(StatusCode::CREATED, &view, accepted.index)?;
+    let view = view_after_write(app, ctx, *request, result.index).await?;
+    let mut response = write::json_response(StatusCode::CREATED, &view, result.index)?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }
@@ -80,61 +80,61 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
 }
 
 /// Runs the command on this node's state, as the log would, and keeps nothing.
-async fn plan(app: &App, call: &Call, mut command: Command) -> Result<Response<Body>, Problem> {
-    app.caught_up().await?;
-    let (judge, state) = (app.judge.clone(), app.reader.state().clone());
-    let outcome = off_thread(move || {
-        judge.prepare(&mut command)?;
-        Ok::<_, JudgeError>(state.read(|view| judge.dry_run(view, command))??)
+async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Result<Response<Body>, Problem> {
+    app.read_barrier().await?;
+    let (validator, state) = (app.judge.clone(), app.reader.state().clone());
+    let outcome = run_blocking(move || {
+        validator.prepare(&mut command)?;
+        Ok::<_, ValidationError>(state.read(|view| validator.dry_run(view, command))??)
     });
     let outcome = outcome.await?.map_err(|error| match error {
-        JudgeError::Refused(rejection) => Problem::from_rejection(rejection),
-        JudgeError::State(_) | JudgeError::Secret(_) | JudgeError::TakesLong => storage_problem(&error),
+        ValidationError::Refused(rejection) => Problem::from_rejection(rejection),
+        ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong => storage_problem(&error),
     })?;
     let Outcome::Request(mut request) = outcome else {
-        return Err(reply::unexpected(&outcome));
+        return Err(reply::unexpected_outcome(&outcome));
     };
     // Not the ID of the next log entry, which a real request may get.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
-    reply::json(&reviewed(app, *request, Some(call.actor()?)).await?)
+    reply::json(&view_with_review(app, *request, Some(ctx.actor()?)).await?)
 }
 
 /// The fields that only a change set has.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct SetFields {
+struct ChangeSetFields {
     changes: Option<IgnoredAny>,
     reverts: Option<IgnoredAny>,
     restore_to: Option<IgnoredAny>,
 }
 
 /// Either form of the body as a change set, and whether it was given as one.
-fn parse(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
-    let fields = body::parse_json::<SetFields>(bytes);
+fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
+    let fields = body::parse_json::<ChangeSetFields>(bytes);
     if fields.is_ok_and(|found| found.changes.or(found.reverts).or(found.restore_to).is_some()) {
         return Ok((body::parse_request(bytes)?, true));
     }
-    let one: OpenRequestBody = body::parse_request(bytes)?;
+    let single: OpenRequestBody = body::parse_request(bytes)?;
     let change = KeyChangeBody {
-        key: one.key,
-        operation: one.operation,
-        value: one.value,
-        text: one.text,
-        binary: one.binary,
-        secret_ref: one.secret_ref,
-        draft: one.draft,
-        to_version: one.to_version,
-        expected_version: one.expected_version,
+        key: single.key,
+        operation: single.operation,
+        value: single.value,
+        text: single.text,
+        binary: single.binary,
+        secret_ref: single.secret_ref,
+        draft: single.draft,
+        to_version: single.to_version,
+        expected_version: single.expected_version,
     };
     let set = ChangeSetBody {
         changes: Some(vec![change]),
-        reason: one.reason,
-        resubmits: one.resubmits,
-        on_behalf_of: one.on_behalf_of,
-        undo_window: one.undo_window,
-        auto_undo: one.auto_undo,
-        publish_at: one.publish_at,
-        ..ChangeSetBody::new(one.namespace)
+        reason: single.reason,
+        resubmits: single.resubmits,
+        on_behalf_of: single.on_behalf_of,
+        undo_window: single.undo_window,
+        auto_undo: single.auto_undo,
+        publish_at: single.publish_at,
+        ..ChangeSetBody::new(single.namespace)
     };
     Ok((set, false))
 }
@@ -143,65 +143,65 @@ fn invalid_changes(detail: impl Into<String>) -> Problem {
     Problem::new(ProblemType::InvalidBody, detail).field("changes")
 }
 
-fn check_count(keys: usize) -> Result<(), Problem> {
+fn check_key_count(keys: usize) -> Result<(), Problem> {
     if keys > limits::REQUEST_KEYS.value {
         return Err(invalid_changes(format!("the request has {keys} keys")).limit(limits::REQUEST_KEYS.text()));
     }
     Ok(())
 }
 
-async fn changes_of(
+async fn resolve_changes(
     app: &App,
     namespace: &NamespacePath,
-    given: Vec<KeyChangeBody>,
-    is_list: bool,
+    bodies: Vec<KeyChangeBody>,
+    is_change_set: bool,
 ) -> Result<Vec<KeyChange>, Problem> {
-    check_count(given.len())?;
+    check_key_count(bodies.len())?;
     let (mut changes, mut is_caught_up) = (Vec::new(), false);
-    for (index, asked) in given.into_iter().enumerate() {
-        let place = if is_list {
+    for (index, change) in bodies.into_iter().enumerate() {
+        let field_prefix = if is_change_set {
             format!("changes[{index}].")
         } else {
             String::new()
         };
-        let (value, mut draft) = (value(&asked, &place)?, asked.draft);
+        let (value, mut draft) = (parse_change_value(&change, &field_prefix)?, change.draft);
         // No value means the draft as it is now, which may be newer than what this node has applied.
-        if asked.operation == Operation::Put && value.is_none() && draft.is_none() {
+        if change.operation == Operation::Put && value.is_none() && draft.is_none() {
             if !std::mem::replace(&mut is_caught_up, true) {
-                app.caught_up().await?;
+                app.read_barrier().await?;
             }
-            let present = app.reader.state().read(|view| view.draft(namespace, &asked.key));
-            draft = present
+            let current = app.reader.state().read(|view| view.draft(namespace, &change.key));
+            draft = current
                 .map_err(|error| storage_problem(&error))?
                 .map(|draft| draft.value.digest());
         }
         changes.push(KeyChange {
-            key: asked.key,
-            operation: asked.operation,
+            key: change.key,
+            operation: change.operation,
             value,
-            expected_version: asked.expected_version,
-            to_version: asked.to_version,
+            expected_version: change.expected_version,
+            to_version: change.to_version,
             draft,
         });
     }
     Ok(changes)
 }
 
-fn value(asked: &KeyChangeBody, place: &str) -> Result<Option<ConfigValue>, Problem> {
-    let named = |field: &str, value: Result<ConfigValue, ValueError>| {
+fn parse_change_value(change: &KeyChangeBody, field_prefix: &str) -> Result<Option<ConfigValue>, Problem> {
+    let with_field = |field: &str, value: Result<ConfigValue, ValueError>| {
         value
             .map(Some)
-            .map_err(|error| body::invalid_value(&error).field(format!("{place}{field}")))
+            .map_err(|error| body::invalid_value(&error).field(format!("{field_prefix}{field}")))
     };
-    match (&asked.value, &asked.text, &asked.binary, &asked.secret_ref) {
+    match (&change.value, &change.text, &change.binary, &change.secret_ref) {
         (None, None, None, None) => Ok(None),
-        (Some(json), None, None, None) => named("value", ConfigValue::from_json_text(json.get())),
-        (None, Some(text), None, None) => named("text", ConfigValue::from_text(text)),
-        (None, None, Some(binary), None) => named("binary", ConfigValue::from_base64(binary)),
-        (None, None, None, Some(reference)) => named("secretRef", ConfigValue::from_reference(reference)),
+        (Some(json), None, None, None) => with_field("value", ConfigValue::from_json_text(json.get())),
+        (None, Some(text), None, None) => with_field("text", ConfigValue::from_text(text)),
+        (None, None, Some(binary), None) => with_field("binary", ConfigValue::from_base64(binary)),
+        (None, None, None, Some(reference)) => with_field("secretRef", ConfigValue::from_reference(reference)),
         (Some(_) | None, _, _, _) => {
             let detail = "give at most one of value, text, binary and secretRef";
-            Err(Problem::new(ProblemType::InvalidBody, detail).field(format!("{place}value")))
+            Err(Problem::new(ProblemType::InvalidBody, detail).field(format!("{field_prefix}value")))
         }
     }
 }

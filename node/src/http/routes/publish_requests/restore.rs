@@ -14,15 +14,19 @@ use confman_core::state::StateView as _;
 use confman_store::{AuditRange, FilterAction, Order, ReadError, SnapshotView};
 
 use crate::http::App;
-use crate::http::extract::call::storage_problem;
+use crate::http::extract::context::storage_problem;
 
 fn nothing_to_do(field: &str, detail: String) -> Problem {
     Problem::new(ProblemType::Conflict, detail).field(field)
 }
 
 /// The changes that undo the request `id` of `namespace`.
-pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &RequestId) -> Result<Vec<KeyChange>, Problem> {
-    app.caught_up().await?;
+pub(super) async fn changes_to_revert(
+    app: &App,
+    namespace: &NamespacePath,
+    id: &RequestId,
+) -> Result<Vec<KeyChange>, Problem> {
+    app.read_barrier().await?;
     let request = app
         .reader
         .state()
@@ -38,8 +42,8 @@ pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &Request
             format!("publish request {id} has not published any value"),
         ));
     }
-    let names_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS;
-    let moved = app.list(move |view| {
+    let can_expect_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS;
+    let checked = app.read_blocking(move |view| {
         let published = request.effective_changes().map(|it| (it.key, it.published_version));
         let published: BTreeMap<_, _> = published.collect();
         for change in &mut changes {
@@ -51,13 +55,13 @@ pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &Request
             if change.expected_version == Some(0) && last != published {
                 return Ok(Err((change.key.clone(), last.unwrap_or(0))));
             }
-            if names_deletions {
+            if can_expect_deletions {
                 change.expected_version = published;
             }
         }
         Ok(Ok(changes))
     });
-    moved.await?.map_err(|(key, last)| {
+    checked.await?.map_err(|(key, last)| {
         let detail =
             format!("{key} has changed since publish request {id}, to version {last}; submit the values that you want");
         Problem::new(ProblemType::Conflict, detail).field("reverts")
@@ -65,17 +69,21 @@ pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &Request
 }
 
 /// What returns a namespace to an earlier time.
-pub(super) struct Restore {
+pub(super) struct RestorePlan {
     pub(super) changes: Vec<KeyChange>,
     /// The content revision that they were computed from; none before cluster version 3.
     pub(super) revision: Option<u64>,
 }
 
 /// The changes that give the keys of `namespace` the values that they had at `time`.
-pub(super) async fn restoring(app: &App, namespace: &NamespacePath, time: Timestamp) -> Result<Restore, Problem> {
-    app.caught_up().await?;
+pub(super) async fn plan_restore(
+    app: &App,
+    namespace: &NamespacePath,
+    time: Timestamp,
+) -> Result<RestorePlan, Problem> {
+    app.read_barrier().await?;
     let path = namespace.clone();
-    match app.list(move |view| changes_since(view, &path, time)).await? {
+    match app.read_blocking(move |view| changes_since(view, &path, time)).await? {
         None => {
             let detail = format!("{namespace} has too many audit events after {time}; choose a later time");
             let problem = Problem::new(ProblemType::InvalidBody, detail).field("restoreTo");
@@ -94,7 +102,7 @@ fn changes_since(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     time: Timestamp,
-) -> Result<Option<Restore>, ReadError> {
+) -> Result<Option<RestorePlan>, ReadError> {
     let range = AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
@@ -103,8 +111,8 @@ fn changes_since(
         walk: limits::RESTORE_WALK.value,
     };
     // The oldest event of each key is seen last, and says what it replaced.
-    let mut then = BTreeMap::new();
-    let walked = view.audit_below(namespace, range, |event: &AuditEvent| {
+    let mut earlier = BTreeMap::new();
+    let scan = view.audit_below(namespace, range, |event: &AuditEvent| {
         if event.time <= time {
             return FilterAction::End;
         }
@@ -113,15 +121,15 @@ fn changes_since(
             && event.resource.namespace == *namespace
             && confman_api::watch::ChangeKind::of(event.action) == confman_api::watch::ChangeKind::Values
         {
-            then.insert(key.clone(), (change.previous_version, change.previous_digest));
+            earlier.insert(key.clone(), (change.previous_version, change.previous_digest));
         }
         FilterAction::PassOver
     })?;
-    if walked.next.is_some() {
+    if scan.next.is_some() {
         return Ok(None);
     }
     let mut changes = Vec::new();
-    for (key, (version, digest)) in then {
+    for (key, (version, digest)) in earlier {
         let live = view.live(namespace, &key)?;
         if live.as_ref().and_then(|live| live.digest) != digest {
             let live = live.map_or(0, |live| live.number);
@@ -130,5 +138,5 @@ fn changes_since(
     }
     let is_supported = view.cluster()?.is_some_and(|it| it.version >= EFFECTIVE_VIEWS);
     let revision = is_supported.then(|| view.content_revision(namespace)).transpose()?;
-    Ok(Some(Restore { changes, revision }))
+    Ok(Some(RestorePlan { changes, revision }))
 }

@@ -22,12 +22,12 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, S
 use serde::Serialize;
 
 use crate::auth::access::lineage;
-use crate::changes::{self, KeyResult};
+use crate::changes::{self, KeyDiff};
 use crate::raft::validate::MayRead;
 use crate::time::now;
 
 /// What a reviewer needs to know of `request` at the moment of `view`. An open one that can alter a view has an `effect`.
-pub(super) fn of(
+pub(super) fn review_view(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
     effect: Option<&Effect>,
@@ -64,18 +64,18 @@ pub(super) fn of(
     }
     let results = request
         .effective_changes()
-        .map(|change| changes::of_request(view, request, &change, effect));
+        .map(|change| changes::diff_for_request(view, request, &change, effect));
     let results = results.collect::<Result<Vec<_>, _>>()?;
     let inherited = results.iter().filter(|it| it.involves_inheritance(&request.namespace));
     let diff = match &request.subject {
-        Subject::Key(_) => of_keys(request, &results),
-        Subject::Governance(change) => of_governance(view, request, change, cluster.as_deref())?,
+        Subject::Key(_) => diff_keys(request, &results),
+        Subject::Governance(change) => diff_governance(view, request, change, cluster.as_deref())?,
     };
     let may_wait = request.spec().is_some() && !request.state.is_final();
     let hold = Hold::find(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
     let frozen_below = effect
         .zip(cluster.as_deref())
-        .and_then(|(effect, cluster)| frozen(request, effect, cluster, may_read));
+        .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
     let waiting = match hold {
         Some(Hold::Frozen(..)) => hold.map(WaitingView::of),
         Some(Hold::Scheduled(_)) | None => frozen_below.or(hold.map(WaitingView::of)),
@@ -127,7 +127,7 @@ fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> 
 }
 
 /// The freeze of a protected namespace that the request would wait for.
-fn frozen(
+fn blocking_freeze(
     request: &PublishRequest,
     effect: &Effect,
     cluster: &ClusterRecord,
@@ -148,7 +148,7 @@ fn frozen(
 
 /// What it changes of the effective values it was made against; none once one of them is gone. The diff of a change set is that
 /// of the namespace as one object.
-fn of_keys(request: &PublishRequest, results: &[KeyResult<'_>]) -> Option<DiffView> {
+fn diff_keys(request: &PublishRequest, results: &[KeyDiff<'_>]) -> Option<DiffView> {
     let mut all = DiffView {
         entries: Vec::new(),
         truncated: false,
@@ -159,14 +159,14 @@ fn of_keys(request: &PublishRequest, results: &[KeyResult<'_>]) -> Option<DiffVi
             return None;
         }
         let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.value.as_ref());
-        let of_key = DiffView::of(diff(before, after, change.is_secret()), change.is_secret());
+        let key_diff = DiffView::of(diff(before, after, change.is_secret()), change.is_secret());
         if !request.is_set() {
-            return Some(of_key);
+            return Some(key_diff);
         }
-        all.truncated |= of_key.truncated;
+        all.truncated |= key_diff.truncated;
         let token = pointer_token(change.key.as_str());
         all.entries
-            .extend(of_key.entries.into_iter().map(|entry| DiffEntryView {
+            .extend(key_diff.entries.into_iter().map(|entry| DiffEntryView {
                 pointer: format!("{token}{}", entry.pointer),
                 ..entry
             }));
@@ -175,7 +175,7 @@ fn of_keys(request: &PublishRequest, results: &[KeyResult<'_>]) -> Option<DiffVi
 }
 
 /// What it changes of the governance in force; none once it is decided.
-fn of_governance(
+fn diff_governance(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
     change: &GovernanceChange,
@@ -187,28 +187,31 @@ fn of_governance(
     let (before, after) = match change {
         GovernanceChange::Settings(change) => {
             let namespace = view.namespace(&request.namespace)?;
-            let present = namespace.and_then(|namespace| json(&namespace.settings));
-            (present, json(&change.settings))
+            let current = namespace.and_then(|namespace| to_value(&namespace.settings));
+            (current, to_value(&change.settings))
         }
         GovernanceChange::Entry { key, meta } => {
             let entry = view.entry(&request.namespace, key)?;
-            (entry.and_then(|entry| json(&entry.meta)), json(meta))
+            (entry.and_then(|entry| to_value(&entry.meta)), to_value(meta))
         }
-        GovernanceChange::Identity(identity) => (cluster.and_then(|cluster| json(&cluster.identity)), json(identity)),
-        GovernanceChange::StampKey(key) => (None, json(key)),
+        GovernanceChange::Identity(identity) => (
+            cluster.and_then(|cluster| to_value(&cluster.identity)),
+            to_value(identity),
+        ),
+        GovernanceChange::StampKey(key) => (None, to_value(key)),
         GovernanceChange::Cluster(change) => {
             let root = view.namespace(&request.namespace)?;
-            let present = cluster.zip(root.as_deref());
-            let before = present.map(|(cluster, root)| ClusterGovernance::in_force(cluster, root));
-            (before.as_ref().and_then(json), json(&change.governance))
+            let current = cluster.zip(root.as_deref());
+            let before = current.map(|(cluster, root)| ClusterGovernance::in_force(cluster, root));
+            (before.as_ref().and_then(to_value), to_value(&change.governance))
         }
     };
-    let differ = |after: ConfigValue| DiffView::of(diff(before.as_ref(), Some(&after), false), false);
-    Ok(after.map(differ))
+    let diff_to = |after: ConfigValue| DiffView::of(diff(before.as_ref(), Some(&after), false), false);
+    Ok(after.map(diff_to))
 }
 
 /// Settings as a value, so that they can be compared like one.
-fn json(settings: &impl Serialize) -> Option<ConfigValue> {
+fn to_value(settings: &impl Serialize) -> Option<ConfigValue> {
     let text = serde_json::to_string(settings).ok()?;
     ConfigValue::from_json_text(&text).ok()
 }

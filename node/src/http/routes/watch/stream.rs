@@ -16,14 +16,14 @@ use futures::stream;
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
-use crate::auth::access::may;
+use crate::auth::access::is_allowed;
 use crate::auth::authenticator::{Authenticator, LoginError};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
-use crate::auth::known::Known;
 use crate::http::App;
-use crate::http::extract::call::{Call, Caller};
-use crate::tasks::watch::{Change, Feed, Start, Step, Watcher};
+use crate::http::extract::context::{Caller, RequestContext};
+use crate::tasks::watch::{Change, Feed, WatchStart, Watcher, WatcherEvent};
 use crate::time::now;
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
@@ -33,77 +33,77 @@ const RETRY_MS: u64 = 1_000;
 /// Who watches.
 pub(super) enum Viewer {
     /// Somebody who has logged in.
-    Login(Login),
+    Client(ClientSession),
     /// The operator, which sees what happens anywhere and who does it, and never a value.
-    Courier,
+    Operator,
 }
 
 /// Asked again and again: rights and credentials end while a stream goes on.
-pub(super) struct Login {
+pub(super) struct ClientSession {
     authenticator: Arc<Authenticator>,
     /// None of a caller without one, where such may read.
     credential: Option<Credential>,
-    known: Arc<Known>,
+    caller: Arc<AuthenticatedCaller>,
 }
 
 impl Viewer {
     /// The caller of `call`.
-    pub(super) fn of(app: &App, call: &Call) -> Result<Self, Problem> {
-        let (known, credential) = match &call.caller {
-            Caller::Known(known, credential) => (known, Some(credential.clone())),
-            Caller::Anonymous(known) => (known, None),
+    pub(super) fn for_request(app: &App, ctx: &RequestContext) -> Result<Self, Problem> {
+        let (caller, credential) = match &ctx.caller {
+            Caller::Known(caller, credential) => (caller, Some(credential.clone())),
+            Caller::Anonymous(caller) => (caller, None),
             Caller::Anyone | Caller::Courier => {
                 let detail = "this route needs a credential";
                 return Err(Problem::new(ProblemType::Unauthorized, detail));
             }
         };
-        Ok(Self::Login(Login {
+        Ok(Self::Client(ClientSession {
             authenticator: Arc::clone(&app.authenticator),
             credential,
-            known: Arc::clone(known),
+            caller: Arc::clone(caller),
         }))
     }
 
     async fn authenticate(&mut self) -> Result<(), ClosedReason> {
         match self {
-            Self::Login(login) => login.authenticate().await,
-            Self::Courier => Ok(()),
+            Self::Client(session) => session.authenticate().await,
+            Self::Operator => Ok(()),
         }
     }
 
     fn may_read(&self, feed: &Feed, namespace: &NamespacePath) -> bool {
         match self {
-            Self::Login(login) => login.may_read(feed, namespace),
-            Self::Courier => true,
+            Self::Client(session) => session.may_read(feed, namespace),
+            Self::Operator => true,
         }
     }
 }
 
-impl Login {
+impl ClientSession {
     /// Looks whether the credential is still accepted, and whose it is.
     async fn authenticate(&mut self) -> Result<(), ClosedReason> {
-        let known = match &self.credential {
+        let caller = match &self.credential {
             Some(credential) => self.authenticator.authenticate(credential).await,
             None => self.authenticator.anonymous(),
         };
-        match known {
-            Ok(known) => {
-                self.known = known;
+        match caller {
+            Ok(caller) => {
+                self.caller = caller;
                 Ok(())
             }
             // That its issuer cannot be asked ends nobody before their time.
-            Err(LoginError::Token(TokenError::KeysUnavailable { .. })) if !self.is_over() => Ok(()),
+            Err(LoginError::Token(TokenError::KeysUnavailable { .. })) if !self.is_expired() => Ok(()),
             Err(_) => Err(ClosedReason::Unauthorized),
         }
     }
 
-    fn is_over(&self) -> bool {
-        self.known.expires_at.is_some_and(|end| end <= now())
+    fn is_expired(&self) -> bool {
+        self.caller.expires_at.is_some_and(|expiry| expiry <= now())
     }
 
     fn may_read(&self, feed: &Feed, namespace: &NamespacePath) -> bool {
         let namespaces = feed.state().namespaces();
-        may(&namespaces, &self.known, Action::ReadPublished, namespace)
+        is_allowed(&namespaces, &self.caller, Action::ReadPublished, namespace)
     }
 }
 
@@ -112,22 +112,22 @@ pub(super) struct EventStream {
     watcher: Watcher,
     viewer: Viewer,
     /// Whether values go out.
-    values: bool,
+    with_values: bool,
     /// What is said first.
     opening: Option<Bytes>,
     /// When the client must hear something, and the credential is looked at again.
-    beat: Instant,
+    heartbeat_at: Instant,
     ended: bool,
 }
 
 impl EventStream {
-    pub(super) fn new(watcher: Watcher, viewer: Viewer, values: bool, start: Start) -> Self {
+    pub(super) fn new(watcher: Watcher, viewer: Viewer, with_values: bool, start: WatchStart) -> Self {
         Self {
             watcher,
             viewer,
-            values,
-            opening: Some(opening(start)),
-            beat: next_beat(),
+            with_values,
+            opening: Some(opening_frame(start)),
+            heartbeat_at: next_heartbeat(),
             ended: false,
         }
     }
@@ -149,38 +149,38 @@ impl EventStream {
         if let Some(opening) = self.opening.take() {
             return Some(opening);
         }
-        match self.frame().await {
+        match self.next_frame().await {
             Ok(frame) => Some(frame),
             Err(reason) => {
                 self.ended = true;
-                Some(event(None, CLOSED, &ClosedView { reason }))
+                Some(format_event(None, CLOSED, &ClosedView { reason }))
             }
         }
     }
 
-    async fn frame(&mut self) -> Result<Bytes, ClosedReason> {
+    async fn next_frame(&mut self) -> Result<Bytes, ClosedReason> {
         loop {
-            let step = if Instant::now() < self.beat {
-                timeout_at(self.beat, self.watcher.next()).await.ok()
+            let step = if Instant::now() < self.heartbeat_at {
+                timeout_at(self.heartbeat_at, self.watcher.next()).await.ok()
             } else {
                 None
             };
             let Some(step) = step else {
-                self.beat = next_beat();
+                self.heartbeat_at = next_heartbeat();
                 // Seldom, so it takes room only while it lasts.
                 Box::pin(self.viewer.authenticate()).await?;
                 self.check_access()?;
                 return Ok(HEARTBEAT);
             };
             match step {
-                Step::Change(change) => {
+                WatcherEvent::Change(change) => {
                     self.check_access()?;
                     if self.viewer.may_read(self.watcher.feed(), &change.namespace) {
-                        return self.written(&change);
+                        return self.encode_change(&change);
                     }
                 }
-                Step::Woken => self.check_access()?,
-                Step::Closed(reason) => return Err(reason),
+                WatcherEvent::Woken => self.check_access()?,
+                WatcherEvent::Closed(reason) => return Err(reason),
             }
         }
     }
@@ -196,21 +196,21 @@ impl EventStream {
     }
 
     /// The event of `change`, followed by the end of its change set if it is the last value.
-    fn written(&self, change: &Change) -> Result<Bytes, ClosedReason> {
+    fn encode_change(&self, change: &Change) -> Result<Bytes, ClosedReason> {
         match &change.end_of_set {
-            None => self.event_of(change),
+            None => self.encode_event(change),
             Some(end) if self.watcher.filter().matches(change) => {
-                Ok([self.event_of(change)?, end.clone()].concat().into())
+                Ok([self.encode_event(change)?, end.clone()].concat().into())
             }
             Some(end) => Ok(end.clone()),
         }
     }
 
-    fn event_of(&self, change: &Change) -> Result<Bytes, ClosedReason> {
+    fn encode_event(&self, change: &Change) -> Result<Bytes, ClosedReason> {
         match &self.viewer {
-            Viewer::Courier => return Ok(change.frame_with_actor()),
-            Viewer::Login(_) if !self.values => return Ok(change.frame()),
-            Viewer::Login(_) => {}
+            Viewer::Operator => return Ok(change.frame_with_actor()),
+            Viewer::Client(_) if !self.with_values => return Ok(change.frame()),
+            Viewer::Client(_) => {}
         }
         let frame = change.frame_with_value(self.watcher.feed().state());
         frame.map_err(|error| {
@@ -220,34 +220,34 @@ impl EventStream {
     }
 }
 
-fn next_beat() -> Instant {
+fn next_heartbeat() -> Instant {
     Instant::now() + limits::HEARTBEAT.duration()
 }
 
 /// When to come back, and where the stream begins.
-fn opening(start: Start) -> Bytes {
+fn opening_frame(start: WatchStart) -> Bytes {
     static STREAMS: AtomicU64 = AtomicU64::new(0);
     // Any number spreads clients that is coprime to what it is taken modulo.
     let spread = STREAMS.fetch_add(1, Ordering::Relaxed).wrapping_mul(617) % RETRY_MS;
     let mut text = format!("retry: {}\n", RETRY_MS + spread).into_bytes();
     match start {
-        Start::After(position) => {
+        WatchStart::After(position) => {
             let id = match position.seq {
                 u32::MAX => position.index.to_string(),
                 seq => format!("{}.{seq}", position.index),
             };
             let index = position.index;
-            text.extend_from_slice(&event(Some(&id), READY, &ReadyView { index }));
+            text.extend_from_slice(&format_event(Some(&id), READY, &ReadyView { index }));
         }
-        Start::Reset(reason, index) => {
+        WatchStart::Reset(reason, index) => {
             let id = index.to_string();
-            text.extend_from_slice(&event(Some(&id), RESET, &ResetView { reason, index }));
+            text.extend_from_slice(&format_event(Some(&id), RESET, &ResetView { reason, index }));
         }
     }
     text.into()
 }
 
-fn event(id: Option<&str>, name: &str, data: &impl Serialize) -> Bytes {
+fn format_event(id: Option<&str>, name: &str, data: &impl Serialize) -> Bytes {
     let id = id.map(|id| format!("id: {id}\n")).unwrap_or_default();
     let data = serde_json::to_string(data).expect("views serialise to memory");
     format!("{id}event: {name}\ndata: {data}\n\n").into()
@@ -261,15 +261,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stream_says_first_where_it_begins_and_when_to_come_back() {
+    fn first_frame_has_retry_delay_and_position() {
         let position = AuditPosition { index: 7, seq: 1 };
-        let text = String::from_utf8(opening(Start::After(position)).to_vec()).expect("text");
+        let text = String::from_utf8(opening_frame(WatchStart::After(position)).to_vec()).expect("text");
         assert!(text.starts_with("retry: 1"), "{text}");
         assert!(
             text.ends_with("\nid: 7.1\nevent: ready\ndata: {\"index\":7}\n\n"),
             "{text}"
         );
-        let reset = opening(Start::Reset(ResetReason::AheadOfLog, 20));
+        let reset = opening_frame(WatchStart::Reset(ResetReason::AheadOfLog, 20));
         let text = String::from_utf8(reset.to_vec()).expect("text");
         let expected = "\nid: 20\nevent: reset\ndata: {\"reason\":\"ahead-of-log\",\"index\":20}\n\n";
         assert!(text.ends_with(expected), "{text}");

@@ -14,14 +14,14 @@ use confman_formats::spring::FinalLocks;
 use confman_store::{ReadError, SnapshotView};
 
 use super::super::view_schemas::ViewSchemas;
-use super::super::violations::{Purpose, Validator, forbids_undo};
-use super::super::{Judge, JudgeError};
-use super::{MayRead, listed};
+use super::super::violations::{Purpose, ViolationFinder, forbids_undo};
+use super::super::{ValidationError, Validator};
+use super::{MayRead, summarise_names};
 use crate::auth::access::{layers, lineage};
 use crate::time::now;
 
 /// The warning that `effect` changes values which would need more than `approvals`, or are frozen, if they were protected.
-pub(super) fn unprotected(
+pub(super) fn unprotected_descendant_warning(
     state: &SnapshotView<'_>,
     effect: &Effect,
     approvals: u8,
@@ -37,14 +37,14 @@ pub(super) fn unprotected(
     // Before `inherit` is on, the ancestors' keys are not for this namespace's readers.
     let layers = layers(state.namespaces(), effect.own().path());
     let is_visible = |origin: &Origin| layers.contains(&origin.namespace) || may_read(&origin.namespace);
-    let is_known =
+    let is_visible_key =
         |key: &&KeyEffect| !effect.is_governance() || key.before().into_iter().chain(key.after()).any(is_visible);
     let key = bypassed
         .iter()
-        .find_map(|view| view.changes().find(is_known))
+        .find_map(|view| view.changes().find(is_visible_key))
         .map(KeyEffect::key);
     let key = key.or(effect.merged_keys().first().filter(|_| !bypassed.is_empty()));
-    let names = bypassed.iter().map(|view| name(view, effect, may_read));
+    let names = bypassed.iter().map(|view| display_name(view, effect, may_read));
     let from = if cluster.version < EFFECTIVE_VIEWS {
         ", from cluster version 3 on,"
     } else {
@@ -54,13 +54,13 @@ pub(super) fn unprotected(
         let message = format!(
             "this changes the values of {}, bypassing stricter approval rules or a freeze there; set \
              workflow.protectInherited{from} to enforce them",
-            listed(names)
+            summarise_names(names)
         );
         Warning::new(Warning::UNPROTECTED_DESCENDANT, key, message)
     }))
 }
 
-fn name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> String {
+fn display_name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> String {
     if view.path() == effect.own().path() || may_read(view.path()) {
         view.path().to_string()
     } else {
@@ -68,22 +68,22 @@ fn name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> String {
     }
 }
 
-impl Judge {
+impl Validator {
     /// The advisory warnings about `request`, whose edit of values has `effect`.
-    pub(super) fn advisory(
+    pub(super) fn advisory_warnings(
         &self,
         state: &SnapshotView<'_>,
         request: &PublishRequest,
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
-    ) -> Result<Vec<Warning>, JudgeError> {
-        let mut warnings = self.overridden_by_final(state, edit, effect)?;
+    ) -> Result<Vec<Warning>, ValidationError> {
+        let mut warnings = self.final_key_warnings(state, edit, effect)?;
         let has_undo = request.terms.undo_window.is_some();
         if !has_undo && (effect.descendants().is_empty() || !request.is_hidden()) {
             return Ok(warnings);
         }
-        let schemas = ViewSchemas::of(self, state, effect)?;
+        let schemas = ViewSchemas::new(self, state, effect)?;
         let keys = || request.effective_changes().map(|change| change.key);
         warnings.extend(secret_in_descendant(&schemas, keys()));
         if !has_undo {
@@ -99,24 +99,24 @@ impl Judge {
                 return Ok(warnings);
             }
         }
-        let found = Validator::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
-        let worst = found
+        let report = ViolationFinder::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
+        let worst = report
             .violations
             .iter()
             .find(|it| forbids_undo(it))
-            .or(found.violations.first());
+            .or(report.violations.first());
         if let Some((violation, first)) = worst.zip(keys().next()) {
-            let consequence = if found.forbids_undo {
+            let consequence = if report.forbids_undo {
                 "an undo will be refused, since it would violate the schema"
             } else {
                 "an undo would restore a schema violation"
             };
-            let what = format!("{} {}", violation.pointer, violation.message);
-            let key = key_at(request, &violation.pointer).unwrap_or(first);
+            let detail = format!("{} {}", violation.pointer, violation.message);
+            let key = key_for_pointer(request, &violation.pointer).unwrap_or(first);
             warnings.push(Warning::new(
                 Warning::UNDO_VIOLATES_SCHEMA,
                 key,
-                format!("{consequence}: {}", what.trim()),
+                format!("{consequence}: {}", detail.trim()),
             ));
         }
         Ok(warnings)
@@ -129,19 +129,19 @@ impl Judge {
         namespace: &NamespacePath,
         edit: &Edit<'_>,
         may_read: MayRead<'_>,
-    ) -> Result<Vec<Warning>, JudgeError> {
+    ) -> Result<Vec<Warning>, ValidationError> {
         let Some(mut effect) = Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? else {
             return Ok(Vec::new());
         };
         effect.add_reach(&OverrideImpact {
-            merged: self.merged_into(state, &effect, edit, Instant::now())?,
+            merged: self.merged_descendants(state, &effect, edit, Instant::now())?,
             ..OverrideImpact::default()
         });
         let (schemas, keys) = (
-            ViewSchemas::of(self, state, &effect)?,
+            ViewSchemas::new(self, state, &effect)?,
             edit.new_values().map(|(key, _)| key),
         );
-        let unprotected = unprotected(state, &effect, 0, may_read)?;
+        let unprotected = unprotected_descendant_warning(state, &effect, 0, may_read)?;
         Ok(unprotected
             .into_iter()
             .chain(secret_in_descendant(&schemas, keys))
@@ -163,7 +163,7 @@ impl Judge {
     }
 
     /// The same key below a final one is refused. Another spelling is a key of its own, except to Spring.
-    fn overridden_by_final(
+    fn final_key_warnings(
         &self,
         state: &SnapshotView<'_>,
         edit: &Edit<'_>,
@@ -173,8 +173,8 @@ impl Judge {
         for ancestor in effect.own().layers().skip(1).map(|layer| &layer.path) {
             let locks = self.locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
-                if locks.locks_more_than(&FinalLocks::default(), key, &self.opened(namespace, key, value)) {
-                    warnings.push(overridden_by_final(key, ancestor));
+                if locks.locks_more_than(&FinalLocks::default(), key, &self.decrypted(namespace, key, value)) {
+                    warnings.push(overridden_by_final_warning(key, ancestor));
                 }
             }
         }
@@ -220,14 +220,14 @@ fn secret_in_descendant<'k>(schemas: &ViewSchemas<'_>, keys: impl Iterator<Item 
         .collect()
 }
 
-fn overridden_by_final(key: &ConfigKey, ancestor: &NamespacePath) -> Warning {
+fn overridden_by_final_warning(key: &ConfigKey, ancestor: &NamespacePath) -> Warning {
     let message =
         format!("a final key of {ancestor} sets the same Spring property, so Spring clients will not get this value");
     Warning::new(Warning::OVERRIDDEN_BY_FINAL, key, message)
 }
 
 /// The key of `request` that the JSON pointer of a violation leads into.
-fn key_at<'r>(request: &'r PublishRequest, pointer: &str) -> Option<&'r ConfigKey> {
+fn key_for_pointer<'r>(request: &'r PublishRequest, pointer: &str) -> Option<&'r ConfigKey> {
     let mut keys = request.changes().map(|change| change.key);
     keys.find(|key| {
         let rest = pointer.strip_prefix(&confman_core::json::pointer_token(key.as_str()));

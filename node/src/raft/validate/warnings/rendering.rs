@@ -15,7 +15,7 @@ use confman_formats::write::dotenv::Dialect;
 use confman_formats::write::{Layout, RenderError};
 use confman_store::{ReadError, SnapshotView};
 
-use super::{MayRead, Put, listed};
+use super::{MayRead, WrittenValue, summarise_names};
 
 /// How a projection names its keys; none if it can render every key.
 pub fn layout(format: ProjectionFormat) -> Option<Layout> {
@@ -37,24 +37,25 @@ struct Output<'a> {
     /// The namespaces whose keys it has, nearest first.
     layers: &'a [NamespacePath],
     /// The first of those, below the namespace of the change.
-    nearer: &'a [NamespacePath],
+    descendant_layers: &'a [NamespacePath],
     is_readable: bool,
 }
 
 impl Output<'_> {
     /// True if it gets the new value of `put`.
-    fn reaches(&self, put: &Put<'_>) -> bool {
+    fn receives_value(&self, put: &WrittenValue<'_>) -> bool {
         let after = self.view.key(put.key).and_then(KeyEffect::after);
-        !(put.is_hidden && self.projection.is_some()) && (self.nearer.is_empty() || after.is_some_and(Origin::is_new))
+        !(put.is_hidden && self.projection.is_some())
+            && (self.descendant_layers.is_empty() || after.is_some_and(Origin::is_new))
     }
 
     /// True if it does not have the key of `put` yet.
-    fn lacks(&self, put: &Put<'_>) -> bool {
+    fn lacks_key(&self, put: &WrittenValue<'_>) -> bool {
         let before = self.view.key(put.key).and_then(KeyEffect::before);
         !before.is_some_and(|origin| self.layers.contains(&origin.namespace))
     }
 
-    fn name(&self) -> String {
+    fn display_name(&self) -> String {
         match (self.projection, self.is_readable) {
             (None, true) => format!("the dotenv view of {}", self.view.path()),
             (Some(format), true) => format!("the {format} projection of {}", self.view.path()),
@@ -65,29 +66,29 @@ impl Output<'_> {
 }
 
 /// The search for what one change makes unrenderable.
-struct Search<'a, 'v> {
+struct RenderCheck<'a, 'v> {
     view: &'a SnapshotView<'v>,
     namespace: &'a NamespacePath,
-    puts: &'a [Put<'a>],
+    puts: &'a [WrittenValue<'a>],
     deleted: &'a [&'a ConfigKey],
-    /// The puts of keys that the namespace does not have yet, by their [`letters`].
-    added: BTreeMap<String, Vec<&'a Put<'a>>>,
+    /// The puts of keys that the namespace does not have yet, by their [`alphanumeric_chars`].
+    added: BTreeMap<String, Vec<&'a WrittenValue<'a>>>,
     /// For each namespace, its keys with the same letters as an added one.
     similar: BTreeMap<NamespacePath, Vec<ConfigKey>>,
     /// For each layout, the values that it cannot hold and the added keys that it has no name for.
-    invalid: BTreeMap<Layout, Vec<(&'a Put<'a>, RenderError)>>,
+    invalid: BTreeMap<Layout, Vec<(&'a WrittenValue<'a>, RenderError)>>,
     /// For each changed key and problem, the outputs that have it.
-    found: BTreeMap<(&'a ConfigKey, String), Vec<String>>,
+    problems: BTreeMap<(&'a ConfigKey, String), Vec<String>>,
 }
 
 pub(super) fn warnings(
     view: &SnapshotView<'_>,
     effect: &Effect,
-    (puts, deleted): (&[Put<'_>], &[&ConfigKey]),
+    (puts, deleted): (&[WrittenValue<'_>], &[&ConfigKey]),
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, ReadError> {
     let namespace = effect.own().path();
-    let mut search = Search {
+    let mut checker = RenderCheck {
         view,
         namespace,
         puts,
@@ -95,37 +96,37 @@ pub(super) fn warnings(
         added: BTreeMap::new(),
         similar: BTreeMap::new(),
         invalid: BTreeMap::new(),
-        found: BTreeMap::new(),
+        problems: BTreeMap::new(),
     };
     for put in puts {
         if view.live(namespace, put.key)?.is_none() {
-            search.added.entry(letters(put.key)).or_default().push(put);
+            checker.added.entry(alphanumeric_chars(put.key)).or_default().push(put);
         }
     }
-    for reader in effect.views() {
-        let layers: Vec<_> = reader.layers().map(|layer| layer.path.clone()).collect();
+    for view_effect in effect.views() {
+        let layers: Vec<_> = view_effect.layers().map(|layer| layer.path.clone()).collect();
         let depth = layers.len() - effect.own().layers().len();
-        let is_readable = depth == 0 || may_read(reader.path());
-        for (projection, layout, is_effective) in reader.layers().take(1).flat_map(outputs) {
+        let is_readable = depth == 0 || may_read(view_effect.path());
+        for (projection, layout, is_effective) in view_effect.layers().take(1).flat_map(outputs) {
             if is_effective || depth == 0 {
-                search.check(&Output {
-                    view: reader,
+                checker.check(&Output {
+                    view: view_effect,
                     projection,
                     layout,
                     layers: if is_effective { &layers } else { &layers[..1] },
-                    nearer: &layers[..depth],
+                    descendant_layers: &layers[..depth],
                     is_readable,
                 })?;
             }
         }
     }
-    let found = search.found.into_iter();
+    let found = checker.problems.into_iter();
     Ok(found
         .map(|((key, problem), outputs)| {
             Warning::new(
                 Warning::NOT_RENDERABLE,
                 key,
-                format!("{problem}. This affects {}", listed(outputs)),
+                format!("{problem}. This affects {}", summarise_names(outputs)),
             )
         })
         .collect())
@@ -143,28 +144,32 @@ fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<Projecti
 }
 
 /// The ASCII letters and digits of `key`. Keys can only collide if these are the same.
-fn letters(key: &ConfigKey) -> String {
+fn alphanumeric_chars(key: &ConfigKey) -> String {
     key.as_str().replace(|it: char| !it.is_ascii_alphanumeric(), "")
 }
 
 /// What every key begins with that can collide with `key`.
-fn start(key: &ConfigKey) -> &str {
+fn collision_prefix(key: &ConfigKey) -> &str {
     let start = key.as_str().split(|it: char| !it.is_ascii_alphanumeric()).next();
     start
         .filter(|start| start.starts_with(char::is_alphabetic))
         .unwrap_or("")
 }
 
-impl<'a> Search<'a, '_> {
+impl<'a> RenderCheck<'a, '_> {
     fn check(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
         // The view of the namespace itself says all that those below would, but for collisions with their own keys.
-        let is_repeat = output.projection.is_none() && !output.nearer.is_empty();
+        let is_repeat = output.projection.is_none() && !output.descendant_layers.is_empty();
         if !is_repeat {
             self.check_invalid(output);
             self.check_among_added(output);
         }
-        for layer in if is_repeat { output.nearer } else { output.layers } {
-            for other in self.similar_in(layer)? {
+        for layer in if is_repeat {
+            output.descendant_layers
+        } else {
+            output.layers
+        } {
+            for other in self.similar_keys(layer)? {
                 self.check_against(output, layer, &other)?;
             }
         }
@@ -176,20 +181,20 @@ impl<'a> Search<'a, '_> {
         let invalid = self.invalid.entry(layout).or_insert_with(|| {
             let added = self.added.values().flatten();
             let names = added.filter_map(|put| Some((*put, layout.name(put.key).err()?)));
-            let open = self.puts.iter().filter(|put| !put.value.is_sealed());
-            let values = open.filter_map(|put| Some((put, layout.check_value(put.key, &put.value).err()?)));
+            let plaintext = self.puts.iter().filter(|put| !put.value.is_sealed());
+            let values = plaintext.filter_map(|put| Some((put, layout.check_value(put.key, &put.value).err()?)));
             names.chain(values).collect()
         });
         for (put, error) in invalid.clone() {
-            let is_of_value = matches!(error, RenderError::ZeroByte { .. } | RenderError::InvalidValue { .. });
-            if output.reaches(put) && (is_of_value || output.lacks(put)) {
-                self.note(output, put, error.to_string());
+            let is_value_error = matches!(error, RenderError::ZeroByte { .. } | RenderError::InvalidValue { .. });
+            if output.receives_value(put) && (is_value_error || output.lacks_key(put)) {
+                self.record_problem(output, put, error.to_string());
             }
         }
     }
 
     fn check_among_added(&mut self, output: &Output<'_>) {
-        let alike: Vec<_> = self
+        let similar: Vec<_> = self
             .added
             .values()
             .filter(|puts| puts.len() > 1)
@@ -197,13 +202,17 @@ impl<'a> Search<'a, '_> {
             .copied()
             .collect();
         let mut by_name = BTreeMap::new();
-        for put in alike {
+        for put in similar {
             if let Ok(name) = output.layout.name(put.key)
-                && output.reaches(put)
-                && output.lacks(put)
+                && output.receives_value(put)
+                && output.lacks_key(put)
                 && let Some(other) = by_name.insert(name.clone(), put.key)
             {
-                self.note(output, put, collision(put.key.min(other), put.key.max(other), &name));
+                self.record_problem(
+                    output,
+                    put,
+                    collision_message(put.key.min(other), put.key.max(other), &name),
+                );
             }
         }
     }
@@ -221,43 +230,46 @@ impl<'a> Search<'a, '_> {
         if output.projection.is_some() && self.view.live(layer, other)?.is_some_and(|live| live.is_sensitive) {
             return Ok(());
         }
-        for put in self.added.get(&letters(other)).cloned().unwrap_or_default() {
+        for put in self.added.get(&alphanumeric_chars(other)).cloned().unwrap_or_default() {
             let collides = output.layout.name(put.key).is_ok_and(|own| own == name);
-            if collides && output.reaches(put) && output.lacks(put) {
-                let problem = if output.is_readable || !output.nearer.contains(layer) {
-                    collision(other, put.key, &name)
+            if collides && output.receives_value(put) && output.lacks_key(put) {
+                let problem = if output.is_readable || !output.descendant_layers.contains(layer) {
+                    collision_message(other, put.key, &name)
                 } else {
                     format!("the key {} would get the same name as another key", put.key)
                 };
-                self.note(output, put, problem);
+                self.record_problem(output, put, problem);
             }
         }
         Ok(())
     }
 
-    fn similar_in(&mut self, layer: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
-        let unknown = match self.similar.entry(layer.clone()) {
-            Entry::Occupied(known) => return Ok(known.get().clone()),
-            Entry::Vacant(unknown) => unknown,
+    fn similar_keys(&mut self, layer: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+        let vacant = match self.similar.entry(layer.clone()) {
+            Entry::Occupied(cached) => return Ok(cached.get().clone()),
+            Entry::Vacant(vacant) => vacant,
         };
-        let starts = self.added.values().flatten().map(|put| start(put.key));
-        let Some(prefix) = starts.reduce(common_prefix) else {
+        let prefixes = self.added.values().flatten().map(|put| collision_prefix(put.key));
+        let Some(prefix) = prefixes.reduce(common_prefix) else {
             return Ok(Vec::new());
         };
         // A namespace with more keys has neither a dotenv view nor a projection.
         let mut keys = self.view.live_keys(layer, prefix, limits::VIEW.value)?;
         let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
-        keys.retain(|key| self.added.contains_key(&letters(key)) && !is_deleted(key));
-        Ok(unknown.insert(keys).clone())
+        keys.retain(|key| self.added.contains_key(&alphanumeric_chars(key)) && !is_deleted(key));
+        Ok(vacant.insert(keys).clone())
     }
 
-    fn note(&mut self, output: &Output<'_>, put: &Put<'a>, problem: String) {
-        self.found.entry((put.key, problem)).or_default().push(output.name());
+    fn record_problem(&mut self, output: &Output<'_>, put: &WrittenValue<'a>, problem: String) {
+        self.problems
+            .entry((put.key, problem))
+            .or_default()
+            .push(output.display_name());
     }
 }
 
 /// `first` is the older key, or of two new ones the one that sorts first.
-fn collision(first: &ConfigKey, second: &ConfigKey, name: &str) -> String {
+fn collision_message(first: &ConfigKey, second: &ConfigKey, name: &str) -> String {
     let (first, second, name) = (first.clone(), second.clone(), name.to_owned());
     let error = RenderError::SameName { first, second, name };
     format!("{error}, so {} cannot be rendered", error.key())

@@ -5,22 +5,22 @@
 
 use serde_json::{Value, json};
 
-use super::{CHANGE, EventFacts, LINK_TEXT};
+use super::{CHANGE_LABEL, EventFacts, LINK_TEXT};
 
 pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
-    let lines = facts.lines();
+    let lines = facts.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
     // A section has at most ten fields, so changes get one of their own.
-    let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE);
+    let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE_LABEL);
     let fields: Vec<_> = fields
         .iter()
         .map(|(name, text)| plain(format!("{name}: {text}")))
         .collect();
     let changes: Vec<_> = changes.iter().map(|(_, text)| text.as_str()).collect();
-    let place = lines
+    let summary = lines
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
-    let place: Vec<_> = place.map(|(_, text)| escaped(text)).collect();
+    let summary: Vec<_> = summary.map(|(_, text)| escape(text)).collect();
     let mut blocks = vec![
         json!({"type": "header", "text": plain(facts.title().to_owned())}),
         json!({"type": "section", "fields": fields}),
@@ -32,7 +32,7 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
     blocks.extend(link.map(|text| json!({"type": "section", "text": text})));
     json!({
-        "text": format!("{}: {}", facts.title(), place.join(" ")),
+        "text": format!("{}: {}", facts.title(), summary.join(" ")),
         "mrkdwn": false,
         "unfurl_links": false,
         "unfurl_media": false,
@@ -40,6 +40,6 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     })
 }
 
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

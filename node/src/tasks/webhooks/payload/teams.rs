@@ -15,13 +15,13 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
         "weight": "Bolder",
         "wrap": true,
     });
-    let lines = facts.lines().into_iter().map(|(name, text)| {
+    let lines = facts.labelled_fields().into_iter().map(|(name, text)| {
         json!({
             "type": "RichTextBlock",
             "spacing": "Small",
             "inlines": [
                 {"type": "TextRun", "text": format!("{name}: "), "weight": "Bolder"},
-                {"type": "TextRun", "text": broken_up(&text)},
+                {"type": "TextRun", "text": escape(&text)},
             ],
         })
     });
@@ -44,6 +44,6 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     })
 }
 
-fn broken_up(text: &str) -> String {
+fn escape(text: &str) -> String {
     text.replace('{', "{ ").replace('<', "< ")
 }

@@ -85,7 +85,7 @@ impl Generator {
     fn perform(&mut self, action: &Action) -> Option<Outcome> {
         let command = match self.replica.prepare(action) {
             Ok(command) => command,
-            Err(rejection) => return self.refused(action, &rejection),
+            Err(rejection) => return self.record_rejection(action, &rejection),
         };
         assert_eq!(
             check_proposal(&self.state, &command),
@@ -102,7 +102,7 @@ impl Generator {
         let applied = self.replica.apply(command, self.now);
         let outcome = match applied.result {
             Ok(outcome) => outcome,
-            Err(rejection) => return self.refused(action, &rejection),
+            Err(rejection) => return self.record_rejection(action, &rejection),
         };
         if !Rc::ptr_eq(&validated_in, &self.state) {
             self.oracle.count("accepted after a concurrent step");
@@ -129,15 +129,16 @@ impl Generator {
         let is_held = has_state(&outcome, RequestState::Approved);
         if is_held || has_state(&outcome, RequestState::Superseded) {
             let state = if is_held { "held" } else { "superseded" };
-            self.oracle.count(format!("{} leaves a request {state}", name(action)));
+            self.oracle
+                .count(format!("{} leaves a request {state}", variant_name(action)));
         } else if id.is_none() || has_state(&outcome, RequestState::Published) {
-            self.oracle.count(format!("{} takes effect", name(action)));
+            self.oracle.count(format!("{} takes effect", variant_name(action)));
         }
         self.requests.extend(id.filter(|id| !self.requests.contains(id)));
         Some(outcome)
     }
 
-    fn refused(&mut self, action: &Action, rejection: &Rejection) -> Option<Outcome> {
+    fn record_rejection(&mut self, action: &Action, rejection: &Rejection) -> Option<Outcome> {
         writeln!(
             self.log,
             "{:>5}s {} => refused: {rejection}",
@@ -145,8 +146,11 @@ impl Generator {
             describe(action)
         )
         .expect("a string grows");
-        self.oracle
-            .count(format!("{} is refused: {}", name(action), name(rejection)));
+        self.oracle.count(format!(
+            "{} is refused: {}",
+            variant_name(action),
+            variant_name(rejection)
+        ));
         None
     }
 
@@ -169,7 +173,7 @@ impl Generator {
 }
 
 /// The name of an enum's variant.
-fn name(variant: &impl std::fmt::Debug) -> String {
+fn variant_name(variant: &impl std::fmt::Debug) -> String {
     let text = format!("{variant:?}");
     text.chars().take_while(char::is_ascii_alphabetic).collect()
 }

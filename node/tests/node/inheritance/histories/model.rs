@@ -42,13 +42,13 @@ pub(super) struct Entry {
 
 /// A value in an effective view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Served {
+pub(super) struct EffectiveValue {
     pub(super) value: i64,
     pub(super) origin: Path,
     pub(super) is_encrypted: bool,
 }
 
-pub(super) type View = BTreeMap<Key, Served>;
+pub(super) type View = BTreeMap<Key, EffectiveValue>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct State {
@@ -96,16 +96,16 @@ impl State {
         self.ancestry(path).filter(move |(source, _)| is_within(source, top))
     }
 
-    pub(super) fn inherits(&self, heir: Path, path: Path) -> bool {
-        self.exists(heir) && self.sources(heir).any(|(source, _)| source == path)
+    pub(super) fn inherits(&self, descendant: Path, path: Path) -> bool {
+        self.exists(descendant) && self.sources(descendant).any(|(source, _)| source == path)
     }
 
-    pub(super) fn served(&self, path: Path, key: Key) -> Option<Served> {
-        let mut served = None;
+    pub(super) fn effective_value(&self, path: Path, key: Key) -> Option<EffectiveValue> {
+        let mut effective = None;
         for (origin, _) in self.sources(path) {
             let entry = self.entry(origin, key);
             let Some(value) = entry.value else { continue };
-            served = Some(Served {
+            effective = Some(EffectiveValue {
                 value,
                 origin,
                 is_encrypted: entry.is_encrypted,
@@ -114,11 +114,11 @@ impl State {
                 break;
             }
         }
-        served
+        effective
     }
 
     pub(super) fn value(&self, path: Path, key: Key) -> Option<i64> {
-        self.served(path, key).map(|served| served.value)
+        self.effective_value(path, key).map(|effective| effective.value)
     }
 
     /// What `path` would serve without its own value.
@@ -128,8 +128,10 @@ impl State {
     }
 
     pub(super) fn view(&self, path: Path) -> View {
-        let served = KEYS.iter().filter_map(|key| Some((*key, self.served(path, key)?)));
-        served.collect()
+        let effective = KEYS
+            .iter()
+            .filter_map(|key| Some((*key, self.effective_value(path, key)?)));
+        effective.collect()
     }
 
     pub(super) fn schemas(&self, path: Path) -> Vec<&Value> {
@@ -139,10 +141,10 @@ impl State {
 
     /// True if a schema of `path`, or of a namespace that inherits from it, marks `key` encrypted.
     pub(super) fn is_secret(&self, path: Path, key: Key) -> bool {
-        let heirs = self.namespaces.keys();
-        heirs
-            .filter(|heir| self.inherits(heir, path))
-            .flat_map(|heir| self.schemas(heir))
+        let descendants = self.namespaces.keys();
+        descendants
+            .filter(|descendant| self.inherits(descendant, path))
+            .flat_map(|descendant| self.schemas(descendant))
             .any(|schema| schema["properties"][key]["x-confman-encrypted"] == true)
     }
 

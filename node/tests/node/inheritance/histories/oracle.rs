@@ -11,11 +11,11 @@ use confman_core::state::Change;
 pub(super) use self::schemas::check_proposal;
 use self::schemas::{check_schemas, check_stored_secrets};
 use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission};
-use super::model::{KEYS, Key, PATHS, Path, Seconds, Served, State, is_within};
+use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
 /// How often each case occurred.
 pub(super) type Counts = BTreeMap<String, u32>;
-type Check = Result<(), String>;
+type CheckResult = Result<(), String>;
 
 macro_rules! ensure {
     ($condition:expr, $($message:tt)+) => {{
@@ -29,10 +29,10 @@ macro_rules! ensure {
 // After the macro, which it uses.
 mod schemas;
 
-pub(super) struct Request {
+pub(super) struct TrackedRequest {
     pub(super) namespace: Path,
-    pub(super) subject: Subject,
-    by: Person,
+    pub(super) subject: RequestContent,
+    requester: Person,
     approvers: BTreeSet<Person>,
     /// The state at submission and at each approval.
     reviewed_in: Vec<Rc<State>>,
@@ -40,7 +40,7 @@ pub(super) struct Request {
     is_undone: bool,
 }
 
-pub(super) enum Subject {
+pub(super) enum RequestContent {
     Values(Submission, BTreeMap<Key, Option<i64>>),
     Final(Key, bool),
     Settings { inherits: bool },
@@ -67,27 +67,27 @@ pub(super) struct Step<'a> {
 struct Difference {
     view: Path,
     key: Key,
-    before: Option<Served>,
-    after: Option<Served>,
+    before: Option<EffectiveValue>,
+    after: Option<EffectiveValue>,
 }
 
 impl Difference {
     fn new_value(&self) -> Option<i64> {
-        self.after.map(|served| served.value)
+        self.after.map(|effective| effective.value)
     }
 
     fn changes_value(&self) -> bool {
-        self.before.map(|served| served.value) != self.new_value()
+        self.before.map(|effective| effective.value) != self.new_value()
     }
 
     /// True if the new value is stored below `namespace`, where it was approved by that namespace's rule.
     fn comes_from_below(&self, namespace: Path) -> bool {
-        let origin = self.after.map(|served| served.origin);
+        let origin = self.after.map(|effective| effective.origin);
         origin.is_some_and(|origin| origin != namespace && is_within(origin, namespace))
     }
 
     fn comes_from(&self, namespace: Path) -> bool {
-        self.after.is_some_and(|served| served.origin == namespace)
+        self.after.is_some_and(|effective| effective.origin == namespace)
     }
 }
 
@@ -97,13 +97,13 @@ enum Authority<'a> {
     None,
     DirectWrite(Path),
     InstantRollback(Path),
-    Request(&'a Request),
-    Undo(&'a Request),
+    Request(&'a TrackedRequest),
+    Undo(&'a TrackedRequest),
 }
 
 #[derive(Default)]
 pub(super) struct Oracle {
-    pub(super) requests: BTreeMap<String, Request>,
+    pub(super) requests: BTreeMap<String, TrackedRequest>,
     pub(super) counts: Counts,
     versions: BTreeMap<(Path, Key, u64), Option<i64>>,
     drafts: BTreeMap<(Path, Key), i64>,
@@ -114,7 +114,7 @@ impl Oracle {
         *self.counts.entry(case.into()).or_default() += 1;
     }
 
-    pub(super) fn check(&mut self, step: &Step<'_>) -> Check {
+    pub(super) fn check(&mut self, step: &Step<'_>) -> CheckResult {
         self.record_review(step);
         let authority = match step.action {
             Action::Write(path, ..) => Authority::DirectWrite(path),
@@ -150,7 +150,7 @@ impl Oracle {
     fn record_review(&mut self, step: &Step<'_>) {
         if let Action::Approve(id, person) = step.action {
             let request = self.requests.get_mut(id).expect("a known request");
-            if *person != request.by && request.approvers.insert(person) {
+            if *person != request.requester && request.approvers.insert(person) {
                 request.reviewed_in.push(Rc::clone(step.before));
             }
         }
@@ -175,11 +175,11 @@ impl Oracle {
                     after: Rc::clone(step.after),
                 });
             }
-        } else if let Some((namespace, by, subject)) = self.subject(step.action) {
-            let request = Request {
+        } else if let Some((namespace, requester, subject)) = self.request_for_action(step.action) {
+            let request = TrackedRequest {
                 namespace,
                 subject,
-                by,
+                requester,
                 approvers: BTreeSet::new(),
                 reviewed_in: vec![Rc::clone(step.after)],
                 published: None,
@@ -189,7 +189,7 @@ impl Oracle {
         }
     }
 
-    fn subject(&self, action: &Action) -> Option<(Path, Person, Subject)> {
+    fn request_for_action(&self, action: &Action) -> Option<(Path, Person, RequestContent)> {
         match action {
             Action::Submit(submission) => {
                 let namespace = submission.namespace;
@@ -202,10 +202,10 @@ impl Oracle {
                 Some((
                     namespace,
                     submission.by,
-                    Subject::Values(submission.clone(), values.collect()),
+                    RequestContent::Values(submission.clone(), values.collect()),
                 ))
             }
-            Action::RollBack(namespace, key, version) => self.subject(&Action::Submit(Submission {
+            Action::RollBack(namespace, key, version) => self.request_for_action(&Action::Submit(Submission {
                 by: DEFAULT_ACTOR,
                 namespace,
                 edits: vec![(key, Edit::ToVersion(*version))],
@@ -213,10 +213,10 @@ impl Oracle {
                 publish_at: None,
                 basis: Basis::None,
             })),
-            Action::SetFinal(path, key, is_final) => Some((path, DEFAULT_ACTOR, Subject::Final(key, *is_final))),
+            Action::SetFinal(path, key, is_final) => Some((path, DEFAULT_ACTOR, RequestContent::Final(key, *is_final))),
             Action::Govern(path, governance) => {
                 let inherits = governance["inherit"] != false;
-                Some((path, DEFAULT_ACTOR, Subject::Settings { inherits }))
+                Some((path, DEFAULT_ACTOR, RequestContent::Settings { inherits }))
             }
             Action::Write(..)
             | Action::Draft(..)
@@ -245,25 +245,30 @@ pub(super) fn has_state(outcome: &Outcome, state: RequestState) -> bool {
 }
 
 /// The namespaces that exist on both sides of the step. A new one starts with whatever it inherits.
-fn views<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> + 'a {
+fn comparable_namespaces<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> + 'a {
     let has_changed = !Rc::ptr_eq(step.before, step.after);
     let exists = move |path: &Path| has_changed && step.before.exists(path) && step.after.exists(path);
     PATHS.into_iter().filter(exists)
 }
 
 fn differences(step: &Step<'_>) -> Vec<Difference> {
-    let all = views(step).flat_map(|view| {
+    let all = comparable_namespaces(step).flat_map(|view| {
         KEYS.map(|key| Difference {
             view,
             key,
-            before: step.before.served(view, key),
-            after: step.after.served(view, key),
+            before: step.before.effective_value(view, key),
+            after: step.after.effective_value(view, key),
         })
     });
     all.filter(|it| it.before != it.after).collect()
 }
 
-fn check_difference(step: &Step<'_>, authority: Authority<'_>, it: &Difference, cases: &mut BTreeSet<String>) -> Check {
+fn check_difference(
+    step: &Step<'_>,
+    authority: Authority<'_>,
+    difference: &Difference,
+    cases: &mut BTreeSet<String>,
+) -> CheckResult {
     let (kind, namespace) = match authority {
         Authority::None => return Err("a view changed without a write or an approval".to_owned()),
         Authority::DirectWrite(path) => ("direct write", path),
@@ -271,24 +276,26 @@ fn check_difference(step: &Step<'_>, authority: Authority<'_>, it: &Difference, 
         Authority::Request(request) => (request_kind(request), request.namespace),
         Authority::Undo(request) => ("undo", request.namespace),
     };
-    let overrides_own_value = it.view != namespace
-        && it.comes_from(namespace)
-        && it.before.is_some_and(|served| served.origin == it.view)
-        && step.after.entry(it.view, it.key).value.is_some();
+    let overrides_own_value = difference.view != namespace
+        && difference.comes_from(namespace)
+        && difference
+            .before
+            .is_some_and(|effective| effective.origin == difference.view)
+        && step.after.entry(difference.view, difference.key).value.is_some();
     if overrides_own_value {
-        let is_approved = matches!(authority, Authority::Request(request) if has_admins(step.before, request));
+        let is_approved = matches!(authority, Authority::Request(request) if has_admin_approvals(step.before, request));
         ensure!(is_approved, "a final value overrides another without the admins");
         cases.insert(format!("{kind} overrides a descendant as final"));
     }
-    if !it.changes_value() {
+    if !difference.changes_value() {
         return Ok(());
     }
-    let policy = step.before.policy(it.view);
+    let policy = step.before.policy(difference.view);
     let is_governance =
-        matches!(authority, Authority::Request(request) if !matches!(request.subject, Subject::Values(..)));
-    let is_own = it.view == namespace && !is_governance;
+        matches!(authority, Authority::Request(request) if !matches!(request.subject, RequestContent::Values(..)));
+    let is_own = difference.view == namespace && !is_governance;
     let is_bound = is_own || policy.is_protected;
-    let is_frozen = step.before.is_frozen(it.view, step.now);
+    let is_frozen = step.before.is_frozen(difference.view, step.now);
     cases.insert(format!("{kind} changes a view"));
     if !is_own && policy.requires_approval {
         let protection = if is_bound { "a protected" } else { "an unprotected" };
@@ -307,7 +314,9 @@ fn check_difference(step: &Step<'_>, authority: Authority<'_>, it: &Difference, 
                 !needs_review || policy.has_instant_rollback,
                 "the view reviews rollbacks"
             );
-            let reveals = it.after.is_some() && !it.comes_from(namespace) && !it.comes_from_below(namespace);
+            let reveals = difference.after.is_some()
+                && !difference.comes_from(namespace)
+                && !difference.comes_from_below(namespace);
             ensure!(
                 !(reveals && needs_review && policy.is_protected),
                 "nobody reviewed the revealed value"
@@ -321,22 +330,22 @@ fn check_difference(step: &Step<'_>, authority: Authority<'_>, it: &Difference, 
                 1
             };
             check_approvals(step.before, request, needed)?;
-            check_reviewed_result(step, request, it, cases)?;
+            check_reviewed_result(step, request, difference, cases)?;
         }
         Authority::Undo(request) => {
             if needs_review && !is_own {
                 check_approvals(step.before, request, policy.min_approvers)?;
             }
             let longest = if is_bound { policy.max_undo_window } else { Seconds::MAX };
-            check_undo(step, request, it, longest)?;
+            check_undo(step, request, difference, longest)?;
         }
     }
     Ok(())
 }
 
-fn request_kind(request: &Request) -> &'static str {
+fn request_kind(request: &TrackedRequest) -> &'static str {
     match &request.subject {
-        Subject::Values(submission, values) => match submission.basis {
+        RequestContent::Values(submission, values) => match submission.basis {
             Basis::Revert(_) => "revert",
             Basis::Restore(..) => "restore",
             Basis::None if submission.publish_at.is_some() => "schedule",
@@ -344,23 +353,23 @@ fn request_kind(request: &Request) -> &'static str {
             Basis::None if matches!(submission.edits[0].1, Edit::ToVersion(_)) => "reviewed rollback",
             Basis::None => "request",
         },
-        Subject::Final(_, true) => "setting final",
-        Subject::Final(_, false) => "clearing final",
-        Subject::Settings { inherits: true } => "inherit on",
-        Subject::Settings { inherits: false } => "inherit off",
+        RequestContent::Final(_, true) => "setting final",
+        RequestContent::Final(_, false) => "clearing final",
+        RequestContent::Settings { inherits: true } => "inherit on",
+        RequestContent::Settings { inherits: false } => "inherit off",
     }
 }
 
-fn has_admins(state: &State, request: &Request) -> bool {
+fn has_admin_approvals(state: &State, request: &TrackedRequest) -> bool {
     let sides = [request.namespace, state.parent(request.namespace)];
     (sides.iter()).all(|side| request.approvers.iter().any(|person| state.is_admin(person, side)))
 }
 
-fn check_approvals(state: &State, request: &Request, min_approvers: usize) -> Check {
-    let needed = min_approvers + usize::from(request.by == MACHINE);
+fn check_approvals(state: &State, request: &TrackedRequest, min_approvers: usize) -> CheckResult {
+    let needed = min_approvers + usize::from(request.requester == MACHINE);
     let approvers = &request.approvers;
-    if !matches!(request.subject, Subject::Values(..)) {
-        ensure!(has_admins(state, request), "the admins have not approved");
+    if !matches!(request.subject, RequestContent::Values(..)) {
+        ensure!(has_admin_approvals(state, request), "the admins have not approved");
     }
     ensure!(
         approvers.len() >= needed,
@@ -370,78 +379,92 @@ fn check_approvals(state: &State, request: &Request, min_approvers: usize) -> Ch
 }
 
 /// The new value is the one that the request showed from its submission to its last approval.
-fn check_reviewed_result(step: &Step<'_>, request: &Request, it: &Difference, cases: &mut BTreeSet<String>) -> Check {
+fn check_reviewed_result(
+    step: &Step<'_>,
+    request: &TrackedRequest,
+    difference: &Difference,
+    cases: &mut BTreeSet<String>,
+) -> CheckResult {
     let namespace = request.namespace;
-    let origin = it.after.filter(|_| it.comes_from_below(namespace));
-    let source = origin.map_or(namespace, |served| served.origin);
-    for then in &request.reviewed_in {
+    let origin = difference.after.filter(|_| difference.comes_from_below(namespace));
+    let source = origin.map_or(namespace, |effective| effective.origin);
+    for earlier in &request.reviewed_in {
         // A descendant may have started to inherit since, by a change that was approved by itself.
-        if it.comes_from_below(namespace) && !then.inherits(source, namespace) {
+        if difference.comes_from_below(namespace) && !earlier.inherits(source, namespace) {
             continue;
         }
-        let mut expected = State::clone(then);
+        let mut expected = State::clone(earlier);
         let shown = match &request.subject {
-            Subject::Values(submission, values) => {
+            RequestContent::Values(submission, values) => {
                 ensure!(submission.publish_at <= Some(step.now), "it is not due");
-                match values.get(it.key) {
+                match values.get(difference.key) {
                     None => return Err("the request does not name the key".to_owned()),
                     Some(Some(value)) => Some(*value),
-                    Some(None) if it.comes_from_below(namespace) => {
-                        expected.entries.remove(&(namespace, it.key));
-                        expected.value(source, it.key)
+                    Some(None) if difference.comes_from_below(namespace) => {
+                        expected.entries.remove(&(namespace, difference.key));
+                        expected.value(source, difference.key)
                     }
                     Some(None) => {
-                        cases.extend(it.after.map(|_| "deletion reveals an inherited value".to_owned()));
-                        then.inherited_value(namespace, it.key)
+                        cases.extend(
+                            difference
+                                .after
+                                .map(|_| "deletion reveals an inherited value".to_owned()),
+                        );
+                        earlier.inherited_value(namespace, difference.key)
                     }
                 }
             }
-            Subject::Final(key, is_final) => {
+            RequestContent::Final(key, is_final) => {
                 expected.entries.entry((namespace, key)).or_default().is_final = *is_final;
-                expected.value(source, it.key)
+                expected.value(source, difference.key)
             }
-            Subject::Settings { inherits: true } => {
+            RequestContent::Settings { inherits: true } => {
                 expected.isolated.retain(|path| *path != namespace);
-                expected.value(source, it.key)
+                expected.value(source, difference.key)
             }
-            Subject::Settings { inherits: false } => continue,
+            RequestContent::Settings { inherits: false } => continue,
         };
-        ensure!(shown == it.new_value(), "reviewers saw {shown:?}");
+        ensure!(shown == difference.new_value(), "reviewers saw {shown:?}");
     }
     Ok(())
 }
 
-fn check_undo(step: &Step<'_>, request: &Request, it: &Difference, longest_window: Seconds) -> Check {
-    let (Subject::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
+fn check_undo(
+    step: &Step<'_>,
+    request: &TrackedRequest,
+    difference: &Difference,
+    longest_window: Seconds,
+) -> CheckResult {
+    let (RequestContent::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
         return Err("the request has published no value".to_owned());
     };
-    let (namespace, then) = (request.namespace, &published.before);
+    let (namespace, earlier) = (request.namespace, &published.before);
     ensure!(!request.is_undone, "it was undone before");
-    ensure!(values.contains_key(it.key), "the request does not name the key");
+    ensure!(values.contains_key(difference.key), "the request does not name the key");
     let window = submission.undo_window.unwrap_or(0).min(longest_window);
     ensure!(step.now < published.at + window, "the undo window of {window}s is over");
     let created_at = |state: &State| state.namespaces[namespace].created_at;
     ensure!(
-        created_at(then) == created_at(step.before),
+        created_at(earlier) == created_at(step.before),
         "the namespace was deleted since"
     );
-    let version = |state: &State| state.entry(namespace, it.key).version;
+    let version = |state: &State| state.entry(namespace, difference.key).version;
     ensure!(
         version(&published.after) == version(step.before),
         "the key has changed since"
     );
-    if it.comes_from_below(namespace) {
+    if difference.comes_from_below(namespace) {
         return Ok(());
     }
-    let own = then.entry(namespace, it.key).value;
-    let replaced = own.or_else(|| then.inherited_value(namespace, it.key));
-    ensure!(replaced == it.new_value(), "the request replaced {replaced:?}");
+    let own = earlier.entry(namespace, difference.key).value;
+    let replaced = own.or_else(|| earlier.inherited_value(namespace, difference.key));
+    ensure!(replaced == difference.new_value(), "the request replaced {replaced:?}");
     Ok(())
 }
 
 /// A revert or a restore is published only on top of the state that it was computed from.
-fn check_basis(step: &Step<'_>, request: &Request) -> Check {
-    let Subject::Values(submission, _) = &request.subject else {
+fn check_basis(step: &Step<'_>, request: &TrackedRequest) -> CheckResult {
+    let RequestContent::Values(submission, _) = &request.subject else {
         return Ok(());
     };
     if request.published.is_some() || !has_state(step.outcome, RequestState::Published) {

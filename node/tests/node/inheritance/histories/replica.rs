@@ -13,8 +13,8 @@ use confman_core::proposal::{Command, Proposal};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_node::raft::validate::{Judge, JudgeError};
-use confman_node::secrets::{Place, Secrets};
+use confman_node::raft::validate::{ValidationError, Validator};
+use confman_node::secrets::{KeyPath, Secrets};
 use confman_store::types::{CommittedLeaderId, Entry as LogEntry, LogId};
 use confman_store::{ApplyStep, EncodedProposal, Store};
 use openraft::EntryPayload;
@@ -30,9 +30,9 @@ use super::model::{Entry, KEYS, Key, Namespace, PATHS, Path, Seconds, State};
 const EPOCH_MILLIS: i64 = 1_900_000_000_000;
 
 pub(super) struct Replica {
-    judge: Judge,
+    validator: Validator,
     store: Store,
-    decisions: Receiver<Transition>,
+    transitions: Receiver<Transition>,
     runtime: tokio::runtime::Runtime,
     index: u64,
     is_upgraded: bool,
@@ -45,7 +45,7 @@ impl Replica {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
         let store = store.expect("the store opens");
-        let (sender, decisions) = channel();
+        let (sender, transitions) = channel();
         store.stats.observe_applies(Box::new(move |step| {
             if let ApplyStep::Decided { applied, .. } = step {
                 sender.send(applied.clone()).expect("the replica listens");
@@ -56,9 +56,9 @@ impl Replica {
         secrets.load(&keys);
         let runtime = tokio::runtime::Builder::new_current_thread().build();
         let mut replica = Self {
-            judge: Judge::new(store.reader.clone(), secrets),
+            validator: Validator::new(store.reader.clone(), secrets),
             store,
-            decisions,
+            transitions,
             runtime: runtime.expect("a runtime"),
             index: 0,
             is_upgraded,
@@ -89,8 +89,8 @@ impl Replica {
     /// The command for `action`, as the leader proposes it.
     pub(super) fn prepare(&self, action: &Action) -> Result<Command, Rejection> {
         let mut command = serde_json::from_value(self.command(action)).expect("a command");
-        match self.judge.prepare(&mut command) {
-            Err(JudgeError::Refused(rejection)) => Err(rejection),
+        match self.validator.prepare(&mut command) {
+            Err(ValidationError::Refused(rejection)) => Err(rejection),
             prepared => {
                 prepared.expect("validation works");
                 Ok(command)
@@ -116,7 +116,7 @@ impl Replica {
         let entries = futures::stream::iter([Ok((entry, None))]);
         let applied = self.runtime.block_on(self.store.state_machine.apply(entries));
         applied.expect("the state can be written");
-        self.decisions.try_recv().expect("the entry was decided")
+        self.transitions.try_recv().expect("the entry was decided")
     }
 
     /// Reads the stored rows, without interpreting them.
@@ -127,7 +127,7 @@ impl Replica {
         };
         for path in PATHS {
             if let Some(stored) = self.store.reader.namespace(&namespace_path(path)) {
-                state.namespaces.insert(path, Rc::new(namespace(&stored)));
+                state.namespaces.insert(path, Rc::new(model_namespace(&stored)));
                 state
                     .isolated
                     .extend((!stored.settings.governance.inherit).then_some(path));
@@ -146,7 +146,7 @@ impl Replica {
         let entry = entry.expect("the state can be read")?;
         let live = self.store.reader.live(namespace, key).expect("the state can be read");
         let stored = live.as_ref().and_then(|live| live.value.as_ref());
-        let plain = stored.map(|value| self.judge.secrets().open(Place { namespace, key }, value));
+        let plain = stored.map(|value| self.validator.secrets().decrypt(KeyPath { namespace, key }, value));
         Some(Entry {
             version: entry.last_version,
             value: plain.map(|value| value.expect("it decrypts").to_json_text().parse().expect("a number")),
@@ -169,7 +169,7 @@ impl Replica {
     }
 
     fn command(&self, action: &Action) -> Value {
-        let of_key = |path: Path, key: Key, fields: Value| {
+        let key_command = |path: Path, key: Key, fields: Value| {
             merged(
                 json!({"actor": actor(DEFAULT_ACTOR), "namespace": path, "key": key}),
                 fields,
@@ -177,7 +177,7 @@ impl Replica {
         };
         let write = |path: Path, key: Key, value: Option<i64>| {
             let fields = value.map(|value| json!({"value": config_value(value)}));
-            of_key(path, key, merged(json!({"expected": "any"}), json!(fields)))
+            key_command(path, key, merged(json!({"expected": "any"}), json!(fields)))
         };
         let review = |id: &str, by: Person| {
             let review = json!({"actor": actor(by), "digest": self.request(id).digest});
@@ -189,7 +189,7 @@ impl Replica {
             Action::Draft(path, key, value @ Some(_)) => json!({"putDraft": write(path, key, *value)}),
             Action::Draft(path, key, None) => json!({"deleteDraft": write(path, key, None)}),
             Action::RollBack(path, key, version) => {
-                json!({"rollBackEntry": of_key(path, key, json!({"toVersion": version}))})
+                json!({"rollBackEntry": key_command(path, key, json!({"toVersion": version}))})
             }
             Action::Submit(submission) => json!({"openRequest": {
                 "actor": actor(submission.by),
@@ -202,7 +202,7 @@ impl Replica {
             Action::PublishDue(id) => json!({"publishHeld": {"requestId": id}}),
             Action::Undo(id) => json!({"undoRequest": review(id, DEFAULT_ACTOR)}),
             Action::SetFinal(path, key, is_final) => {
-                json!({"describeEntry": of_key(path, key, json!({"meta": {"final": is_final}, "expected": "any"}))})
+                json!({"describeEntry": key_command(path, key, json!({"meta": {"final": is_final}, "expected": "any"}))})
             }
             Action::Govern(path, governance) => json!({"putNamespace": {
                 "actor": actor(DEFAULT_ACTOR),
@@ -246,7 +246,7 @@ impl Replica {
     }
 }
 
-fn namespace(stored: &ConfigNamespace) -> Namespace {
+fn model_namespace(stored: &ConfigNamespace) -> Namespace {
     let governance = &stored.settings.governance;
     let seconds = |time: Timestamp| (time.as_millis() - EPOCH_MILLIS) / 1000;
     let window = governance.workflow.and_then(|workflow| workflow.max_undo_window);

@@ -15,12 +15,12 @@ pub(super) enum Violation {
 }
 
 /// What `schema` finds in `after` and not in `before`.
-pub(super) fn added(schema: &Value, before: &View, after: &View) -> Vec<Violation> {
+pub(super) fn new_violations(schema: &Value, before: &View, after: &View) -> Vec<Violation> {
     let known = evaluate(schema, before);
     let new = evaluate(schema, after).into_iter().filter(|it| !known.contains(it));
-    let changed = before.iter().filter(|(key, served)| {
+    let changed = before.iter().filter(|(key, effective)| {
         let is_immutable = schema["properties"][**key]["x-confman-immutable"] == true;
-        is_immutable && after.get(*key).map(|now| now.value) != Some(served.value)
+        is_immutable && after.get(*key).map(|now| now.value) != Some(effective.value)
     });
     new.chain(changed.map(|(key, _)| Violation::ImmutableChanged(key)))
         .collect()
@@ -38,19 +38,19 @@ pub(super) fn violates(schema: &Value, view: &View, key: Key) -> bool {
 fn evaluate(schema: &Value, view: &View) -> BTreeSet<Violation> {
     let mut found = BTreeSet::new();
     for key in KEYS {
-        let Some(served) = view.get(key) else {
+        let Some(effective) = view.get(key) else {
             if (schema["required"].as_array()).is_some_and(|keys| keys.iter().any(|it| it == key)) {
                 found.insert(Violation::Missing(key));
             }
             continue;
         };
-        let (rules, value) = (&schema["properties"][key], served.value);
+        let (rules, value) = (&schema["properties"][key], effective.value);
         let limit = |name: &str| rules[name].as_i64();
         if limit("minimum").is_some_and(|min| value < min) || limit("maximum").is_some_and(|max| value > max) {
             let rule = rules.to_string();
             found.insert(Violation::OutOfRange { key, value, rule });
         }
-        if rules["x-confman-encrypted"] == true && !served.is_encrypted {
+        if rules["x-confman-encrypted"] == true && !effective.is_encrypted {
             found.insert(Violation::PlainSecret { key, value });
         }
     }

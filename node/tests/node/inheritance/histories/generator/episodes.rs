@@ -8,14 +8,14 @@ use super::super::action::{
     Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, PUBLISHERS, ROOT_ADMINS, Submission, subject,
 };
 use super::super::model::{KEYS, Key, PATHS, Path, State, is_within};
-use super::super::oracle::{Subject, request_id};
+use super::super::oracle::{RequestContent, request_id};
 use super::super::violations::violates;
 use super::{Generator, MINUTE};
 use crate::inheritance::tree::merged;
 
 impl Generator {
     pub(super) fn build_tree(&mut self) {
-        let mut roles = team();
+        let mut roles = team_roles();
         roles["admin"] = json!(ROOT_ADMINS.map(subject));
         self.govern("/", json!({"roles": roles}));
         for path in &PATHS[1..] {
@@ -35,7 +35,7 @@ impl Generator {
             43..46 => self.revert(),
             46..49 => self.restore(path),
             49..55 => self.undo(),
-            55..62 => self.resume(),
+            55..62 => self.resume_open_request(),
             62..68 => self.toggle_final(path),
             68..71 => self.revive_final(path),
             71..76 => self.toggle_inherit(path),
@@ -68,7 +68,7 @@ impl Generator {
     }
 
     /// Performs `action`, and reviews the request if it opens one.
-    fn carry_out(&mut self, action: &Action) -> Option<String> {
+    fn perform_and_review(&mut self, action: &Action) -> Option<String> {
         let id = request_id(&self.perform(action)?)?;
         self.review(&id);
         Some(id)
@@ -76,22 +76,22 @@ impl Generator {
 
     /// Approves and publishes a request, but sometimes leaves it open for a later episode.
     fn review(&mut self, id: &str) {
-        let is_governance = !matches!(self.oracle.requests[id].subject, Subject::Values(..));
-        let mut people = ROOT_ADMINS[1..].to_vec();
+        let is_governance = !matches!(self.oracle.requests[id].subject, RequestContent::Values(..));
+        let mut admins = ROOT_ADMINS[1..].to_vec();
         if self.state.is_admin(LOCAL_ADMIN, self.oracle.requests[id].namespace) {
-            people.push(LOCAL_ADMIN);
+            admins.push(LOCAL_ADMIN);
         }
         let mut publishers = PUBLISHERS.to_vec();
-        while self.replica.request(id).state == RequestState::PendingReview && !people.is_empty() {
+        while self.replica.request(id).state == RequestState::PendingReview && !admins.is_empty() {
             self.interrupt(25);
             if self.can_interrupt && self.chance(7) {
                 return;
             }
             let by_publisher = !publishers.is_empty() && self.chance(if is_governance { 25 } else { 80 });
-            let group = if by_publisher { &mut publishers } else { &mut people };
+            let group = if by_publisher { &mut publishers } else { &mut admins };
             let person = group.swap_remove(self.random.random_range(0..group.len()));
-            let is_refused = self.perform(&Action::Approve(id.to_owned(), person)).is_none();
-            if is_refused && self.chance(40) {
+            let is_rejected = self.perform(&Action::Approve(id.to_owned(), person)).is_none();
+            if is_rejected && self.chance(40) {
                 return;
             }
         }
@@ -110,7 +110,7 @@ impl Generator {
         }
     }
 
-    fn resume(&mut self) {
+    fn resume_open_request(&mut self) {
         let open = self.requests.iter().rev().take(20);
         let open: Vec<_> = open
             .filter(|id| !self.replica.request(id).state.is_final())
@@ -124,7 +124,7 @@ impl Generator {
 
     fn write(&mut self, path: Path) {
         let is_deletion = self.state.entry(path, self.key).value.is_some() && self.chance(40);
-        let value = (!is_deletion).then(|| self.value());
+        let value = (!is_deletion).then(|| self.random_value());
         self.perform(&Action::Write(path, self.key, value));
     }
 
@@ -143,7 +143,7 @@ impl Generator {
 
     fn submit(&mut self, path: Path, edits: Vec<(Key, Edit)>) -> Option<String> {
         let submission = self.submission(path, edits);
-        self.carry_out(&Action::Submit(submission))
+        self.perform_and_review(&Action::Submit(submission))
     }
 
     fn request(&mut self, path: Path) {
@@ -156,7 +156,7 @@ impl Generator {
                     if is_deletion {
                         Edit::Delete
                     } else {
-                        Edit::Put(self.value())
+                        Edit::Put(self.random_value())
                     },
                 ));
             }
@@ -186,7 +186,7 @@ impl Generator {
     }
 
     fn request_from_draft(&mut self, path: Path) {
-        let (key, value) = (self.key, self.value());
+        let (key, value) = (self.key, self.random_value());
         self.perform(&Action::Draft(path, key, Some(value)));
         self.interrupt(50);
         self.submit(path, vec![(key, Edit::FromDraft)]);
@@ -197,7 +197,7 @@ impl Generator {
         let path = [path].into_iter().chain(PATHS).find(rolls_back);
         if let Some(path) = path {
             let version = self.random.random_range(1..self.state.entry(path, self.key).version);
-            self.carry_out(&Action::RollBack(path, self.key, version));
+            self.perform_and_review(&Action::RollBack(path, self.key, version));
         }
     }
 
@@ -205,7 +205,7 @@ impl Generator {
     fn published_request(&mut self) -> Option<String> {
         let published = self.requests.iter().rev().filter(|id| {
             let request = &self.oracle.requests[*id];
-            request.published.is_some() && matches!(request.subject, Subject::Values(..))
+            request.published.is_some() && matches!(request.subject, RequestContent::Values(..))
         });
         let recent: Vec<_> = published.take(4).cloned().collect();
         (!recent.is_empty()).then(|| self.pick(&recent))
@@ -239,13 +239,13 @@ impl Generator {
         let path = if self.chance(50) { self.state.parent(path) } else { path };
         let values_in = |state: &State| KEYS.map(|key| state.entry(path, key).value);
         let earlier = self.earlier_states.iter().rev();
-        let earlier = earlier.filter(|then| values_in(then) != values_in(&self.state));
+        let earlier = earlier.filter(|past| values_in(past) != values_in(&self.state));
         let earlier: Vec<_> = earlier.take(10).cloned().collect();
         if earlier.is_empty() {
             return;
         }
-        let then = self.pick(&earlier);
-        let differing = KEYS.map(|key| (key, then.entry(path, key))).into_iter();
+        let past = self.pick(&earlier);
+        let differing = KEYS.map(|key| (key, past.entry(path, key))).into_iter();
         let edits = differing
             .filter(|(key, entry)| entry.value != self.state.entry(path, key).value)
             .map(|(key, entry)| {
@@ -254,7 +254,7 @@ impl Generator {
                     entry.value.map_or(Edit::Delete, |_| Edit::ToVersion(entry.version)),
                 )
             });
-        let values = KEYS.map(|key| (key, then.entry(path, key).value));
+        let values = KEYS.map(|key| (key, past.entry(path, key).value));
         let basis = Basis::Restore(values.to_vec(), self.replica.content_revision(path));
         self.submit_computed(path, edits.collect(), basis);
     }
@@ -268,7 +268,7 @@ impl Generator {
         let outcome = self.perform(&Action::Submit(Submission { basis, ..submission }));
         if let Some(id) = outcome.as_ref().and_then(request_id) {
             if self.chance(30) {
-                let edit = (self.pick(&KEYS), Edit::Put(self.value()));
+                let edit = (self.pick(&KEYS), Edit::Put(self.random_value()));
                 self.submit(path, vec![edit]);
             }
             self.review(&id);
@@ -282,15 +282,15 @@ impl Generator {
         if self.state.entry(path, key).version == 0 {
             self.request(path);
         }
-        self.carry_out(&Action::SetFinal(path, key, !self.state.entry(path, key).is_final));
+        self.perform_and_review(&Action::SetFinal(path, key, !self.state.entry(path, key).is_final));
     }
 
     /// Deletes a final key above `path`, gives `path` its own value, and brings the final one back by some route.
     fn revive_final(&mut self, path: Path) {
         let (key, above) = (self.key, self.state.parent(path));
-        let (first, own) = (self.value(), self.value());
+        let (first, own) = (self.random_value(), self.random_value());
         self.submit(above, vec![(key, Edit::Put(first))]);
-        self.carry_out(&Action::SetFinal(above, key, true));
+        self.perform_and_review(&Action::SetFinal(above, key, true));
         let deletion = self.submit(above, vec![(key, Edit::Delete)]);
         self.submit(path, vec![(key, Edit::Put(own))]);
         match (self.random.random_range(0..4), deletion) {
@@ -346,11 +346,11 @@ impl Generator {
         }
         governance["inherit"] = json!(!self.chance(10));
         // Some settings are refused at creation, and must be requested afterwards.
-        self.carry_out(&Action::Govern(path, governance.clone()));
+        self.perform_and_review(&Action::Govern(path, governance.clone()));
         if !self.state.exists(path) {
-            self.carry_out(&Action::Govern(path, json!({})));
+            self.perform_and_review(&Action::Govern(path, json!({})));
         }
-        governance["roles"] = team();
+        governance["roles"] = team_roles();
         if self.chance(30) {
             governance["roles"]["admin"] = json!([subject(LOCAL_ADMIN)]);
         }
@@ -359,9 +359,9 @@ impl Generator {
 
     /// Changes some governance fields of a namespace that exists.
     fn govern(&mut self, path: Path, fields: Value) {
-        if let Some(present) = self.state.namespaces.get(path) {
-            let governance = merged(present.governance.clone(), fields);
-            self.carry_out(&Action::Govern(path, governance));
+        if let Some(current) = self.state.namespaces.get(path) {
+            let governance = merged(current.governance.clone(), fields);
+            self.perform_and_review(&Action::Govern(path, governance));
         }
     }
 
@@ -373,11 +373,11 @@ impl Generator {
         self.path
     }
 
-    fn value(&mut self) -> i64 {
+    fn random_value(&mut self) -> i64 {
         self.random.random_range(0..6)
     }
 }
 
-fn team() -> Value {
+fn team_roles() -> Value {
     json!({"publisher": PUBLISHERS.map(subject), "editor": ([EDITOR, MACHINE].map(subject))})
 }

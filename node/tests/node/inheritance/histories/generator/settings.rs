@@ -14,9 +14,9 @@ impl Generator {
         let floor = (path != "/").then(|| self.state.policy(self.state.parent(path)));
         let is_reviewed = floor.as_ref().is_some_and(|floor| floor.requires_approval)
             || self.chance(if path.len() > 2 { 70 } else { 15 });
-        let least = floor.map_or(1, |floor| floor.min_approvers);
+        let min_approvers = floor.map_or(1, |floor| floor.min_approvers);
         let approvers = if is_reviewed { self.pick(&[1, 2, 2, 3]) } else { 1 };
-        let mut workflow = json!({"requireApproval": is_reviewed, "minApprovers": least.max(approvers)});
+        let mut workflow = json!({"requireApproval": is_reviewed, "minApprovers": min_approvers.max(approvers)});
         for (percent, field, values) in [
             (12, "publish", vec![json!("manual")]),
             (

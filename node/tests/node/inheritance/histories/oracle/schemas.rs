@@ -9,20 +9,23 @@ use confman_core::value::ConfigValue;
 
 use super::super::action::Action;
 use super::super::model::{KEYS, PATHS, State};
-use super::super::violations::{Violation, added};
-use super::{Authority, Check, Request, Step, views};
+use super::super::violations::{Violation, new_violations};
+use super::{Authority, CheckResult, Step, TrackedRequest, comparable_namespaces};
 
 /// Both views are evaluated with the schemas that apply afterwards, so binding a schema adds no violation.
-pub(super) fn check_schemas(step: &Step<'_>, authority: Authority<'_>, cases: &mut BTreeSet<String>) -> Check {
-    for path in views(step) {
+pub(super) fn check_schemas(step: &Step<'_>, authority: Authority<'_>, cases: &mut BTreeSet<String>) -> CheckResult {
+    for path in comparable_namespaces(step) {
         let (before, after) = (step.before.view(path), step.after.view(path));
         if before == after {
             continue;
         }
         let schemas = step.after.schemas(path);
-        let is_exact_undo = matches!(authority, Authority::Undo(Request { published: Some(then), .. })
-            if then.before.view(path) == after && then.before.schemas(path) == schemas);
-        for violation in schemas.iter().flat_map(|schema| added(schema, &before, &after)) {
+        let is_exact_undo = matches!(authority, Authority::Undo(TrackedRequest { published: Some(earlier), .. })
+            if earlier.before.view(path) == after && earlier.before.schemas(path) == schemas);
+        for violation in schemas
+            .iter()
+            .flat_map(|schema| new_violations(schema, &before, &after))
+        {
             let has_exception = matches!(violation, Violation::Missing(_) | Violation::OutOfRange { .. });
             ensure!(
                 is_exact_undo && has_exception,
@@ -34,7 +37,7 @@ pub(super) fn check_schemas(step: &Step<'_>, authority: Authority<'_>, cases: &m
     Ok(())
 }
 
-pub(super) fn check_stored_secrets(step: &Step<'_>, cases: &mut BTreeSet<String>) -> Check {
+pub(super) fn check_stored_secrets(step: &Step<'_>, cases: &mut BTreeSet<String>) -> CheckResult {
     let is_submission = matches!(step.action, Action::Submit(_) | Action::RollBack(..));
     let mut stored = Vec::new();
     for row in step.rows {
@@ -58,7 +61,7 @@ pub(super) fn check_stored_secrets(step: &Step<'_>, cases: &mut BTreeSet<String>
 }
 
 /// The log keeps even a command that is refused, so the leader must have encrypted its secrets.
-pub(in super::super) fn check_proposal(state: &State, command: &Command) -> Check {
+pub(in super::super) fn check_proposal(state: &State, command: &Command) -> CheckResult {
     if let Command::PutEntry(put) = command {
         check_encrypted(state, put.namespace.as_str(), put.key.as_str(), Some(&put.value))?;
     } else if let Command::PutDraft(put) = command {

@@ -9,36 +9,36 @@ use confman_store::{IdentityFile, SnapshotInbox, StateReader, StoreStats};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::authentication::authenticator;
-use super::{Addresses, NodeOptions, StartError, Tasks};
+use super::authentication::build_authenticator;
+use super::{Addresses, NodeOptions, StartError, TaskGroup};
 use crate::auth::api_keys::ApiKeys;
-use crate::http::extract::work::Places;
+use crate::http::extract::concurrency::ConcurrencyLimiter;
 use crate::http::response::view_cache::ViewCache;
 use crate::http::{App, SharedApp};
 use crate::raft::Raft;
 use crate::raft::bootstrap::{Bootstrap, BootstrapOptions, BootstrapParts};
-use crate::raft::clock_skew::Clock;
-use crate::raft::disk_space::Room;
+use crate::raft::clock_skew::CheckedClock;
+use crate::raft::disk_space::DiskSpace;
 use crate::raft::forward::Forwarder;
 use crate::raft::freshness::Freshness;
-use crate::raft::membership::Membership;
-use crate::raft::memory::Ballot;
+use crate::raft::log_integrity::VoteGate;
+use crate::raft::membership::MembershipManager;
 use crate::raft::peers::Peers;
-use crate::raft::propose::{Checks, Proposer};
+use crate::raft::propose::{LeaderChecks, Proposer};
 use crate::raft::read::Reader;
 use crate::raft::report::Reporter;
-use crate::raft::validate::Judge;
+use crate::raft::validate::Validator;
 use crate::shares::Shares;
 use crate::tasks::backup::{BackupOptions, Backups};
 use crate::tasks::rotation::Rotation;
 use crate::tasks::watch::Feed;
 use crate::tasks::webhooks;
 use crate::tasks::webhooks::outbox::Outbox;
-use crate::telemetry::applies::Applies;
+use crate::telemetry::applies::ApplyTimings;
 use crate::telemetry::metrics::Metrics;
 
 /// What of the store is not Raft's own.
-pub(super) struct Volume {
+pub(super) struct StoreHandles {
     pub(super) reader: StateReader,
     pub(super) identity: IdentityFile,
     pub(super) backup: BackupSource,
@@ -48,62 +48,66 @@ pub(super) struct Volume {
 }
 
 /// The parts of a node on their way to being one.
-pub(super) struct Parts {
-    pub(super) volume: Volume,
+pub(super) struct Components {
+    pub(super) volume: StoreHandles,
     pub(super) raft: Raft,
     pub(super) peers: Peers,
     pub(super) proposer: Proposer,
     pub(super) bootstrap: Bootstrap,
-    pub(super) ballot: Ballot,
+    pub(super) ballot: VoteGate,
     pub(super) freshness: Freshness,
-    pub(super) webhooks: webhooks::Service,
+    pub(super) webhooks: webhooks::WebhookDispatcher,
     pub(super) app: SharedApp,
     pub(super) api_keys: ApiKeys,
-    pub(super) clients: Tasks,
-    pub(super) background: Tasks,
+    pub(super) clients: TaskGroup,
+    pub(super) background: TaskGroup,
 }
 
-impl Parts {
+impl Components {
     /// Wires them, and starts the tasks without which they do not work.
     pub(super) fn new(
         options: &NodeOptions,
-        volume: Volume,
+        volume: StoreHandles,
         raft: Raft,
-        (peers, judge): (Peers, Judge),
+        (peers, validator): (Peers, Validator),
         addresses: Addresses,
     ) -> Result<Self, StartError> {
-        let (clients, background) = (Tasks::default(), Tasks::default());
+        let (clients, background) = (TaskGroup::default(), TaskGroup::default());
         let (metrics, freshness) = (Metrics::default(), Freshness::default());
-        let applies = Applies::new(metrics.clone());
-        let steps = applies.clone();
-        volume.stats.observe_applies(Box::new(move |step| steps.observe(step)));
+        let applies = ApplyTimings::new(metrics.clone());
+        let observer = applies.clone();
+        volume
+            .stats
+            .observe_applies(Box::new(move |step| observer.observe(step)));
         let forwarder = Forwarder::new(peers.clone(), background.tracker.clone(), background.stop.clone());
-        let observed = (metrics.clone(), applies);
-        let room = Room::of(&options.data_dir, options.disk_reserve_bytes).map_err(StartError::Volume)?;
-        background.tracker.spawn(room.clone().watch(background.stop.clone()));
-        let clock = Clock::default();
-        let checks = Checks {
-            judge: judge.clone(),
-            room: room.clone(),
+        let telemetry = (metrics.clone(), applies);
+        let disk_space = DiskSpace::new(&options.data_dir, options.disk_reserve_bytes).map_err(StartError::Volume)?;
+        background
+            .tracker
+            .spawn(disk_space.clone().watch(background.stop.clone()));
+        let clock = CheckedClock::default();
+        let checks = LeaderChecks {
+            judge: validator.clone(),
+            room: disk_space.clone(),
             clock: clock.clone(),
             stats: volume.stats.clone(),
         };
-        let proposer = Proposer::new(raft.clone(), forwarder, checks, observed);
+        let proposer = Proposer::new(raft.clone(), forwarder, checks, telemetry);
         let stop = background.stop.clone();
-        let (reader, questions) = Reader::new(
+        let (reader, read_index_task) = Reader::new(
             raft.clone(),
             volume.reader.clone(),
             freshness.clone(),
             peers.clone(),
             stop,
         );
-        background.tracker.spawn(questions);
-        let (stats, secrets) = (volume.stats.clone(), judge.secrets().clone());
-        let reporter = Reporter::new(raft.clone(), peers.clone(), stats, room.clone(), secrets);
-        let comparing = clock.compare(raft.clone(), reporter.clone(), background.stop.clone());
-        background.tracker.spawn(comparing);
+        background.tracker.spawn(read_index_task);
+        let (stats, secrets) = (volume.stats.clone(), validator.secrets().clone());
+        let reporter = Reporter::new(raft.clone(), peers.clone(), stats, disk_space.clone(), secrets);
+        let clock_task = clock.compare(raft.clone(), reporter.clone(), background.stop.clone());
+        background.tracker.spawn(clock_task);
         let backups = backups(options, &volume, &metrics);
-        let membership = Membership::new(raft.clone(), peers.clone(), volume.reader.clone());
+        let membership = MembershipManager::new(raft.clone(), peers.clone(), volume.reader.clone());
         let bootstrap = BootstrapParts {
             raft: raft.clone(),
             peers: peers.clone(),
@@ -114,29 +118,30 @@ impl Parts {
         };
         let bootstrap = Bootstrap::new(bootstrap_options(options, addresses), bootstrap);
         let stopping = CancellationToken::new();
-        let (feed, filling) = Feed::new(volume.reader.clone(), stopping.clone());
-        background.tracker.spawn(filling);
+        let (feed, feed_task) = Feed::new(volume.reader.clone(), stopping.clone());
+        background.tracker.spawn(feed_task);
         let outbox = Outbox::new(volume.reader.clone(), reader.clone(), proposer.clone());
         let proxy = options.egress_proxy.clone();
-        let webhooks = webhooks::Service::with_proxy(options.webhooks.clone(), proxy, outbox, metrics.clone())?;
-        let (api_keys, authenticator) = authenticator(options, volume.reader.clone(), &background);
+        let webhooks =
+            webhooks::WebhookDispatcher::with_proxy(options.webhooks.clone(), proxy, outbox, metrics.clone())?;
+        let (api_keys, authenticator) = build_authenticator(options, volume.reader.clone(), &background);
         let app = Arc::new(App {
             reader,
             feed: feed.with_limits(options.watch_limits),
             proposer: proposer.clone(),
             bootstrap: bootstrap.clone(),
             raft: raft.clone(),
-            judge,
+            judge: validator,
             reporter,
             membership,
             backups,
-            room,
+            room: disk_space,
             stats: volume.stats.clone(),
             authenticator,
             rotation: Rotation::new(volume.reader.clone(), metrics.clone()),
             metrics,
-            public_places: Places::new(),
-            internal_places: Places::new(),
+            public_places: ConcurrencyLimiter::new(),
+            internal_places: ConcurrencyLimiter::new(),
             bodies: Shares::new(options.memory.bodies()),
             views: ViewCache::new(options.memory.views()),
             parses: Arc::new(Semaphore::new(limits::PARSES.value)),
@@ -151,7 +156,7 @@ impl Parts {
             peers,
             proposer,
             bootstrap,
-            ballot: Ballot::default(),
+            ballot: VoteGate::default(),
             freshness,
             webhooks,
             app,
@@ -162,7 +167,7 @@ impl Parts {
     }
 }
 
-fn backups(options: &NodeOptions, volume: &Volume, metrics: &Metrics) -> Backups {
+fn backups(options: &NodeOptions, volume: &StoreHandles, metrics: &Metrics) -> Backups {
     let source = (volume.backup.clone(), volume.reader.clone());
     let options = BackupOptions {
         destination: options.backup_destination.clone(),

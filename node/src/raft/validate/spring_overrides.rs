@@ -14,32 +14,32 @@ use confman_formats::spring::{ChangedProperties, FinalLocks};
 use confman_store::{LiveRange, PageBudget, ReadError, SnapshotView};
 
 use super::violations::check_deadline;
-use super::{Judge, JudgeError};
+use super::{ValidationError, Validator};
 
-impl Judge {
+impl Validator {
     /// The descendants in which `edit` starts or stops to override a value. None if the final keys lock the same properties as
     /// before, so that no descendant had to be read.
-    pub(super) fn overridden_spellings(
+    pub(super) fn overridden_descendants(
         &self,
         state: &SnapshotView<'_>,
         effect: &Effect,
         edit: &Edit<'_>,
         started: Instant,
-    ) -> Result<Option<BTreeSet<NamespacePath>>, JudgeError> {
+    ) -> Result<Option<BTreeSet<NamespacePath>>, ValidationError> {
         let namespace = effect.own().path();
         let keys: BTreeSet<&ConfigKey> = effect.final_keys().iter().collect();
         if keys.is_empty() {
             return Ok(None);
         }
-        if self.is_hurried {
-            return Err(JudgeError::TakesLong);
+        if self.is_inline {
+            return Err(ValidationError::TakesLong);
         }
         let stored = self.locks(state, namespace, keys.iter().copied())?;
         let (wider, narrower) = match edit {
             Edit::Values(_) => {
                 let mut new = FinalLocks::default();
                 for (key, value) in edit.new_values().filter(|(key, _)| keys.contains(key)) {
-                    new.add_key(key, &self.opened(namespace, key, value));
+                    new.add_key(key, &self.decrypted(namespace, key, value));
                 }
                 (new, stored)
             }
@@ -59,25 +59,25 @@ impl Judge {
     }
 
     /// The descendants that override a key of `edit`, and whose Spring clients get a changed property of it all the same.
-    pub(super) fn merged_into(
+    pub(super) fn merged_descendants(
         &self,
         state: &SnapshotView<'_>,
         effect: &Effect,
         edit: &Edit<'_>,
         started: Instant,
-    ) -> Result<BTreeSet<NamespacePath>, JudgeError> {
+    ) -> Result<BTreeSet<NamespacePath>, ValidationError> {
         let mut merged = BTreeSet::new();
         if effect.merged_keys().is_empty() {
             return Ok(merged);
         }
-        if self.is_hurried {
-            return Err(JudgeError::TakesLong);
+        if self.is_inline {
+            return Err(ValidationError::TakesLong);
         }
         let (namespace, new_values) = (effect.own().path(), edit.new_values().collect::<BTreeMap<_, _>>());
         for key in effect.merged_keys() {
             let old = state.live(namespace, key)?.and_then(|live| live.value);
             let [old, new] =
-                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.opened(namespace, key, it?)));
+                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.decrypted(namespace, key, it?)));
             let changed = ChangedProperties::between(key, old.as_deref(), new.as_deref());
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
@@ -91,7 +91,8 @@ impl Judge {
                 let overriding = state
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
-                if overriding.is_some_and(|it| changed.affects(view.path(), &self.opened(&origin.namespace, key, &it)))
+                if overriding
+                    .is_some_and(|it| changed.affects(view.path(), &self.decrypted(&origin.namespace, key, &it)))
                 {
                     merged.insert(view.path().clone());
                 }
@@ -110,7 +111,7 @@ impl Judge {
         let mut locks = FinalLocks::default();
         for key in keys {
             if let Some(value) = state.live(namespace, key)?.and_then(|live| live.value) {
-                locks.add_key(key, &self.opened(namespace, key, &value));
+                locks.add_key(key, &self.decrypted(namespace, key, &value));
             }
         }
         Ok(locks)
@@ -130,11 +131,11 @@ impl Judge {
                 prefix: "",
                 after: after.as_ref(),
             };
-            let next = state.live_versions(range, &mut PageBudget::for_items(super::MOST_KEYS), |version| {
+            let next = state.live_versions(range, &mut PageBudget::for_items(super::MAX_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
                     // Other values are one property, whatever they contain.
                     let value = if may_merge(&version.key, value) {
-                        self.opened(namespace, &version.key, value)
+                        self.decrypted(namespace, &version.key, value)
                     } else {
                         Cow::Borrowed(value)
                     };

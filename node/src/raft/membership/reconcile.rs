@@ -9,12 +9,12 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use super::{Membership, MembershipError, View};
+use super::{MembershipError, MembershipManager, MembershipSnapshot};
 use crate::raft::wire::HelloResponse;
 
-impl Membership {
+impl MembershipManager {
     /// Looks after the membership while this node leads, until `stop`.
-    pub async fn tend(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    pub async fn run_reconciler(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RECONCILE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
@@ -22,15 +22,15 @@ impl Membership {
                 continue;
             }
             // Whoever changes it now looks after it as well.
-            if let Ok(_turn) = self.inner.one_at_a_time.try_lock()
-                && let Err(error) = self.step().await
+            if let Ok(_guard) = self.inner.change_lock.try_lock()
+                && let Err(error) = self.reconcile().await
             {
                 tracing::warn!(%error, "cannot reconcile the membership");
             }
         }
     }
 
-    async fn step(&self) -> Result<(), MembershipError> {
+    async fn reconcile(&self) -> Result<(), MembershipError> {
         let Some(view) = self.view() else {
             return Ok(());
         };
@@ -54,16 +54,20 @@ impl Membership {
     }
 
     /// Lets whoever is found empty at the address of a silent member join; a learner that is gone ends first.
-    async fn replace_lost(&self, view: &View, silent: BTreeMap<NodeId, String>) -> Result<(), MembershipError> {
-        for (id, address) in silent {
-            let Ok(found) = self.who_is_at(view, &address).await else {
+    async fn replace_lost(
+        &self,
+        view: &MembershipSnapshot,
+        unresponsive: BTreeMap<NodeId, String>,
+    ) -> Result<(), MembershipError> {
+        for (id, address) in unresponsive {
+            let Ok(found) = self.probe_node(view, &address).await else {
                 continue;
             };
             let replacement = view.plan_replacement(id, found.node_id, found.empty);
             match replacement {
                 ReplacementAction::Member => continue,
                 ReplacementAction::NotEmpty => {
-                    self.cannot_take_over(&found, &address);
+                    self.log_blocked_replacement(&found, &address);
                     continue;
                 }
                 ReplacementAction::AddLearner | ReplacementAction::RemoveLost => {}
@@ -84,8 +88,8 @@ impl Membership {
     }
 
     /// Says once that whoever is there cannot take the place of the lost member.
-    fn cannot_take_over(&self, found: &HelloResponse, address: &str) {
-        if self.inner.refused.lock().insert(found.node_id) {
+    fn log_blocked_replacement(&self, found: &HelloResponse, address: &str) {
+        if self.inner.logged_blocked.lock().insert(found.node_id) {
             tracing::error!(
                 found = found.node_id,
                 address,

@@ -14,10 +14,11 @@ use confman_core::identity::{Identity, Issuer};
 use confman_core::ids::ClusterId;
 use confman_core::state::StateView as _;
 
-use super::service_accounts::{ServiceAccounts, trust};
+use super::service_accounts::{ServiceAccountIssuer, add_mounted_issuer};
+pub use crate::compat::auth_source::*;
 
 /// Looked at for every request, so an answer comes from memory, or from a look-up or two on this machine.
-pub trait Directory: Send + Sync {
+pub trait AuthSource: Send + Sync {
     /// What is in force now; the same allocation as long as nothing changed.
     fn identity(&self) -> Arc<Identity>;
     /// The key with this hash, also when it is expired or revoked.
@@ -37,15 +38,15 @@ pub trait Directory: Send + Sync {
 }
 
 /// The state as this node has applied it.
-pub struct StateDirectory {
+pub struct StateAuthSource {
     state: StateReader,
-    service_accounts: ServiceAccounts,
-    seen: ArcSwap<SeenIdentity>,
+    service_accounts: ServiceAccountIssuer,
+    cached: ArcSwap<CachedIdentity>,
 }
 
 /// The identity of a cluster record with the mounted issuer, in an allocation of its own.
 #[derive(Default)]
-struct SeenIdentity {
+struct CachedIdentity {
     /// Kept, so that no other record gets its address.
     cluster: Option<Arc<ClusterRecord>>,
     /// Likewise.
@@ -53,33 +54,35 @@ struct SeenIdentity {
     identity: Arc<Identity>,
 }
 
-impl StateDirectory {
+impl StateAuthSource {
     /// Of what `state` reads and `service_accounts` names.
-    pub fn new(state: StateReader, service_accounts: ServiceAccounts) -> Self {
+    pub fn new(state: StateReader, service_accounts: ServiceAccountIssuer) -> Self {
         Self {
             state,
             service_accounts,
-            seen: ArcSwap::default(),
+            cached: ArcSwap::default(),
         }
     }
 }
 
-impl Directory for StateDirectory {
+impl AuthSource for StateAuthSource {
     fn identity(&self) -> Arc<Identity> {
         let (cluster, mounted) = (self.state.cluster(), self.service_accounts.issuer());
-        let seen = self.seen.load();
-        if is_same(cluster.as_ref(), seen.cluster.as_ref()) && is_same(mounted.as_ref(), seen.mounted.as_ref()) {
-            return Arc::clone(&seen.identity);
+        let cached = self.cached.load();
+        if is_same_allocation(cluster.as_ref(), cached.cluster.as_ref())
+            && is_same_allocation(mounted.as_ref(), cached.mounted.as_ref())
+        {
+            return Arc::clone(&cached.identity);
         }
-        let said = cluster.as_ref().map(|cluster| cluster.identity.clone());
-        let said = trust(said.unwrap_or_default(), mounted.as_deref());
+        let merged = cluster.as_ref().map(|cluster| cluster.identity.clone());
+        let merged = add_mounted_issuer(merged.unwrap_or_default(), mounted.as_deref());
         // A snapshot may bring the same one in another place.
-        let identity = if said == *seen.identity {
-            Arc::clone(&seen.identity)
+        let identity = if merged == *cached.identity {
+            Arc::clone(&cached.identity)
         } else {
-            Arc::new(said)
+            Arc::new(merged)
         };
-        self.seen.store(Arc::new(SeenIdentity {
+        self.cached.store(Arc::new(CachedIdentity {
             cluster,
             mounted,
             identity: Arc::clone(&identity),
@@ -119,20 +122,20 @@ impl Directory for StateDirectory {
     }
 }
 
-fn is_same<T>(one: Option<&Arc<T>>, other: Option<&Arc<T>>) -> bool {
+fn is_same_allocation<T>(one: Option<&Arc<T>>, other: Option<&Arc<T>>) -> bool {
     one.map(Arc::as_ptr) == other.map(Arc::as_ptr)
 }
 
 /// A directory that never changes.
 #[cfg(test)]
 #[derive(Clone, Default)]
-pub struct FixedDirectory {
+pub struct FixedAuthSource {
     identity: Arc<Identity>,
     keys: Vec<Arc<ApiKeyRecord>>,
 }
 
 #[cfg(test)]
-impl FixedDirectory {
+impl FixedAuthSource {
     /// Of these settings and keys.
     pub fn new(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Self {
         Self {
@@ -143,7 +146,7 @@ impl FixedDirectory {
 }
 
 #[cfg(test)]
-impl Directory for FixedDirectory {
+impl AuthSource for FixedAuthSource {
     fn identity(&self) -> Arc<Identity> {
         Arc::clone(&self.identity)
     }

@@ -11,28 +11,28 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use super::files::{Material, TlsFolder};
+use super::files::{TlsDirectory, TlsMaterial};
 use super::{NodeTls, TlsError, public_server};
-use crate::auth::certificates::PeopleCa;
+use crate::auth::certificates::ClientCa;
 use crate::telemetry::metrics::Metrics;
 
 /// A mounted Secret changes a minute after it was written; looking more often than this gains nothing.
-const LOOK_AGAIN: Duration = Duration::from_secs(5);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What the next handshake uses.
-pub type Live<T> = Arc<ArcSwap<T>>;
+pub type Reloadable<T> = Arc<ArcSwap<T>>;
 
 /// The node's own certificate, as every side of its connections uses it.
 pub struct NodeCertificate {
-    folder: TlsFolder,
+    dir: TlsDirectory,
     cluster_id: ClusterId,
-    seen: Material,
+    material: TlsMaterial,
     /// Towards peers.
-    pub peer_client: Live<ClientConfig>,
+    pub peer_client: Reloadable<ClientConfig>,
     /// The port for peers.
-    pub peer_server: Live<ServerConfig>,
+    pub peer_server: Reloadable<ServerConfig>,
     /// The port for the courier.
-    pub internal_server: Live<ServerConfig>,
+    pub internal_server: Reloadable<ServerConfig>,
 }
 
 impl NodeCertificate {
@@ -40,22 +40,22 @@ impl NodeCertificate {
     ///
     /// # Errors
     /// A file is missing or no PEM, or the certificate is not that of a node of the cluster.
-    pub fn load(folder: TlsFolder, cluster_id: ClusterId) -> Result<Self, TlsError> {
-        let seen = Material::read(&folder)?;
-        let tls = NodeTls::new(&seen, &cluster_id)?;
+    pub fn load(dir: TlsDirectory, cluster_id: ClusterId) -> Result<Self, TlsError> {
+        let material = TlsMaterial::read(&dir)?;
+        let tls = NodeTls::new(&material, &cluster_id)?;
         Ok(Self {
-            peer_client: live(tls.peer_client()?),
-            peer_server: live(tls.peer_server()?),
-            internal_server: live(tls.internal_server()?),
-            folder,
+            peer_client: reloadable(tls.peer_client()?),
+            peer_server: reloadable(tls.peer_server()?),
+            internal_server: reloadable(tls.internal_server()?),
+            dir,
             cluster_id,
-            seen,
+            material,
         })
     }
 
     /// Takes up what changes, until `stop`. What cannot be used is logged, and the last certificate stays in use.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
-        let take_up = move |material: &Material| {
+        let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
             let (client, peer, internal) = (tls.peer_client()?, tls.peer_server()?, tls.internal_server()?);
             self.peer_client.store(client);
@@ -63,18 +63,18 @@ impl NodeCertificate {
             self.internal_server.store(internal);
             Ok(())
         };
-        let read = move || Material::read(&self.folder);
-        follow(read, self.seen, take_up, (metrics, "peer"), stop).await;
+        let read = move || TlsMaterial::read(&self.dir);
+        reload_loop(read, self.material, apply, (metrics, "peer"), stop).await;
     }
 }
 
 /// The certificate of the clients' port.
 pub struct PublicCertificate {
-    folder: PathBuf,
-    people: Arc<PeopleCa>,
-    seen: Material,
+    dir: PathBuf,
+    client_ca: Arc<ClientCa>,
+    material: TlsMaterial,
     /// The port.
-    pub server: Live<ServerConfig>,
+    pub server: Reloadable<ServerConfig>,
 }
 
 impl PublicCertificate {
@@ -82,64 +82,64 @@ impl PublicCertificate {
     ///
     /// # Errors
     /// A file is missing or no PEM, or the two do not belong together.
-    pub fn load(folder: PathBuf, people: Arc<PeopleCa>) -> Result<Self, TlsError> {
-        let seen = Material::read_pair(&folder, "tls")?;
-        let server = live(public_server(&seen, Arc::clone(&people))?);
+    pub fn load(dir: PathBuf, client_ca: Arc<ClientCa>) -> Result<Self, TlsError> {
+        let material = TlsMaterial::read_pair(&dir, "tls")?;
+        let server = reloadable(public_server(&material, Arc::clone(&client_ca))?);
         Ok(Self {
-            folder,
-            people,
-            seen,
+            dir,
+            client_ca,
+            material,
             server,
         })
     }
 
     /// Takes up what changes, until `stop`.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
-        let take_up = move |material: &Material| {
-            self.server.store(public_server(material, Arc::clone(&self.people))?);
+        let apply = move |material: &TlsMaterial| {
+            self.server.store(public_server(material, Arc::clone(&self.client_ca))?);
             Ok(())
         };
-        let read = move || Material::read_pair(&self.folder, "tls");
-        follow(read, self.seen, take_up, (metrics, "http"), stop).await;
+        let read = move || TlsMaterial::read_pair(&self.dir, "tls");
+        reload_loop(read, self.material, apply, (metrics, "http"), stop).await;
     }
 }
 
-fn live<T>(now: Arc<T>) -> Live<T> {
-    Arc::new(ArcSwap::new(now))
+fn reloadable<T>(initial: Arc<T>) -> Reloadable<T> {
+    Arc::new(ArcSwap::new(initial))
 }
 
 /// Reads again and again, and hands over what is not as it was `seen`. The metrics tell how long what is shown at `port` is valid.
-async fn follow(
-    read: impl Fn() -> Result<Material, TlsError> + Clone + Send + 'static,
-    mut seen: Material,
-    take_up: impl Fn(&Material) -> Result<(), TlsError>,
+async fn reload_loop(
+    read: impl Fn() -> Result<TlsMaterial, TlsError> + Clone + Send + 'static,
+    mut current: TlsMaterial,
+    apply: impl Fn(&TlsMaterial) -> Result<(), TlsError>,
     (metrics, port): (Metrics, &'static str),
     stop: CancellationToken,
 ) {
-    let tell = |shown: &Material| {
-        if let Some(validity) = shown.validity() {
-            metrics.certificate(port, &validity);
+    let record_validity = |material: &TlsMaterial| {
+        if let Some(validity) = material.validity() {
+            metrics.set_certificate_validity(port, &validity);
         }
     };
-    tell(&seen);
-    let mut ticks = tokio::time::interval(LOOK_AGAIN);
+    record_validity(&current);
+    let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         let Ok(found) = tokio::task::spawn_blocking(read.clone()).await else {
             return;
         };
         // The files of a folder that is just being replaced may not belong together; the next look finds them whole.
-        let taken = found.and_then(|found| {
-            if found != seen {
-                take_up(&found)?;
-                tell(&found);
+        let reloaded = found.and_then(|found| {
+            if found != current {
+                apply(&found)?;
+                record_validity(&found);
                 let ends_at = found.validity().map(|validity| validity.end.to_string());
                 tracing::info!(ends_at, "a new certificate is in use");
-                seen = found;
+                current = found;
             }
             Ok(())
         });
-        if let Err(error) = taken {
+        if let Err(error) = reloaded {
             let error = anyhow::Error::from(error);
             tracing::warn!("a certificate cannot be renewed, the last one stays in use: {error:#}");
         }
@@ -153,19 +153,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_metrics_say_when_the_certificate_ends_that_clients_see() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+    async fn metrics_report_public_certificate_expiry() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
         let mut params = CertificateParams::new(["demo".to_owned()]).expect("a name");
         params.not_after = date_time_ymd(2030, 1, 1);
         let key = KeyPair::generate().expect("a key can be made");
         let certificate = params.self_signed(&key).expect("it can sign itself");
-        std::fs::write(folder.path().join("tls.crt"), certificate.pem()).expect("the file can be written");
-        std::fs::write(folder.path().join("tls.key"), key.serialize_pem()).expect("the file can be written");
-        let shown = PublicCertificate::load(folder.path().to_owned(), Arc::default()).expect("it can be used");
+        std::fs::write(dir.path().join("tls.crt"), certificate.pem()).expect("the file can be written");
+        std::fs::write(dir.path().join("tls.key"), key.serialize_pem()).expect("the file can be written");
+        let public = PublicCertificate::load(dir.path().to_owned(), Arc::default()).expect("it can be used");
         let (metrics, stop) = (Metrics::default(), CancellationToken::new());
         stop.cancel();
-        shown.follow(metrics.clone(), stop).await;
-        let text = metrics.counted();
+        public.follow(metrics.clone(), stop).await;
+        let text = metrics.render_recorded();
         let expected = "confman_tls_certificate_end_timestamp_seconds{port=\"http\"} 1893456000\n";
         assert!(text.contains(expected), "{text}");
     }

@@ -13,103 +13,107 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 
-use super::Job;
-use crate::raft::call_error::CallError;
-use crate::raft::peers::Client;
+use super::QueuedWrite;
+use crate::raft::call_error::PeerCallError;
+use crate::raft::peers::PeerRpcClient;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
 
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// Most writes in one frame.
-const BATCH: usize = 256;
+const MAX_WRITES_PER_FRAME: usize = 256;
 /// A frame is closed when it has this many bytes of proposals.
-const BATCH_BYTES: usize = 1 << 20;
+const MAX_BATCH_BYTES: usize = 1 << 20;
 /// Frames that wait for the connection.
-const FRAMES: usize = 16;
+const FRAME_QUEUE_LEN: usize = 16;
 
 /// Sends what comes through `queue` until `stop`; opens the stream again when it broke and there is something to send.
-pub(super) async fn run(client: Client, mut queue: mpsc::Receiver<Job>, stop: CancellationToken) {
-    let mut jobs = Vec::new();
+pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedWrite>, stop: CancellationToken) {
+    let mut batch = Vec::new();
     loop {
-        if jobs.is_empty() && !receive(&mut queue, &mut jobs, &stop).await {
+        if batch.is_empty() && !receive_batch(&mut queue, &mut batch, &stop).await {
             return;
         }
-        match open(client.clone()).await {
-            Ok((frames, answers)) => {
-                let unanswered = Unanswered::default();
+        match open_stream(client.clone()).await {
+            Ok((frames, responses)) => {
+                let in_flight = InFlightWrites::default();
                 let broken = CancellationToken::new();
                 // Each ends the other: reading sets `broken`, writing closes the sending half of the stream.
-                let reading = read(answers, &unanswered, &broken);
-                let writing = write(frames, &mut queue, &mut jobs, &unanswered, &broken);
+                let reading = read_responses(responses, &in_flight, &broken);
+                let writing = send_frames(frames, &mut queue, &mut batch, &in_flight, &broken);
                 tokio::select! {
                     _ = futures::future::join(reading, writing) => {}
                     () = stop.cancelled() => return,
                 }
             }
             // Nothing was sent: whoever waits looks for a leader again.
-            Err(_) => jobs
+            Err(_) => batch
                 .drain(..)
-                .for_each(|job| reply(job.answer, WriteAttempt::NotLeader)),
+                .for_each(|job| reply(job.responder, WriteAttempt::NotLeader)),
         }
     }
 }
 
-async fn receive(queue: &mut mpsc::Receiver<Job>, jobs: &mut Vec<Job>, stop: &CancellationToken) -> bool {
+async fn receive_batch(
+    queue: &mut mpsc::Receiver<QueuedWrite>,
+    batch: &mut Vec<QueuedWrite>,
+    stop: &CancellationToken,
+) -> bool {
     tokio::select! {
-        count = queue.recv_many(jobs, BATCH) => count > 0,
+        count = queue.recv_many(batch, MAX_WRITES_PER_FRAME) => count > 0,
         () = stop.cancelled() => false,
     }
 }
 
-async fn open(mut client: Client) -> Result<(mpsc::Sender<Frame>, Streaming<Frame>), CallError> {
-    let (frames, outgoing) = mpsc::channel(FRAMES);
+async fn open_stream(mut client: PeerRpcClient) -> Result<(mpsc::Sender<Frame>, Streaming<Frame>), PeerCallError> {
+    let (frames, outgoing) = mpsc::channel(FRAME_QUEUE_LEN);
     let opening = client.forward(ReceiverStream::new(outgoing));
     match tokio::time::timeout(SETUP_TIMEOUT, opening).await {
         Ok(Ok(response)) => Ok((frames, response.into_inner())),
         Ok(Err(status)) => Err(status.into()),
-        Err(_) => Err(CallError::NotConnected("no answer".to_owned())),
+        Err(_) => Err(PeerCallError::NotConnected("no answer".to_owned())),
     }
 }
 
 /// Writes that were sent and not answered.
 #[derive(Default)]
-struct Unanswered {
-    state: Mutex<UnansweredState>,
+struct InFlightWrites {
+    state: Mutex<InFlightState>,
 }
 
 #[derive(Default)]
-struct UnansweredState {
-    answers: BTreeMap<u64, oneshot::Sender<WriteAttempt>>,
+struct InFlightState {
+    responders: BTreeMap<u64, oneshot::Sender<WriteAttempt>>,
     next_id: u64,
     /// Set when the stream has ended: nothing may be added that nobody would answer.
     closed: bool,
 }
 
-impl Unanswered {
+impl InFlightWrites {
     /// Takes jobs up to a frame's worth; none if the stream has ended.
-    fn frame(&self, jobs: &mut Vec<Job>) -> Option<Frame> {
+    fn take_frame(&self, batch: &mut Vec<QueuedWrite>) -> Option<Frame> {
         let mut state = self.state.lock();
         if state.closed {
             return None;
         }
-        let count = frames_worth(jobs);
+        let count = count_for_frame(batch);
         let mut items = Vec::with_capacity(count);
-        let wanted = jobs
+        let claimed = batch
             .drain(..count)
-            .filter(|job| !job.is_taken.swap(true, Ordering::Relaxed));
-        for Job { write, answer, .. } in wanted {
+            .filter(|job| !job.is_claimed.swap(true, Ordering::Relaxed));
+        for QueuedWrite { write, responder, .. } in claimed {
             let id = state.next_id;
             state.next_id += 1;
-            state.answers.insert(id, answer);
+            state.responders.insert(id, responder);
             items.push(ForwardItem::new(id, write));
         }
-        Some(Frame::of(&ForwardRequest { items }))
+        Some(Frame::from_message(&ForwardRequest { items }))
     }
 
-    fn answer(&self, response: ForwardResponse) {
+    fn complete(&self, response: ForwardResponse) {
         let mut state = self.state.lock();
         for item in response.items {
-            if let Some(answer) = state.answers.remove(&item.id) {
-                reply(answer, attempt(item));
+            if let Some(responder) = state.responders.remove(&item.id) {
+                reply(responder, decode_attempt(item));
             }
         }
     }
@@ -117,33 +121,33 @@ impl Unanswered {
     fn close(&self, reason: &str) {
         let mut state = self.state.lock();
         state.closed = true;
-        for (_, answer) in std::mem::take(&mut state.answers) {
-            reply(answer, WriteAttempt::Unknown(reason.to_owned()));
+        for (_, responder) in std::mem::take(&mut state.responders) {
+            reply(responder, WriteAttempt::Unknown(reason.to_owned()));
         }
     }
 }
 
 /// How many of `jobs` one frame takes: at least one, so that a proposal larger than a frame's worth goes alone.
-fn frames_worth(jobs: &[Job]) -> usize {
+fn count_for_frame(batch: &[QueuedWrite]) -> usize {
     let mut bytes = 0;
-    let fits = |job: &&Job| {
+    let fits = |job: &&QueuedWrite| {
         bytes += job.write.proposal.len();
-        bytes <= BATCH_BYTES
+        bytes <= MAX_BATCH_BYTES
     };
-    jobs.iter().take_while(fits).count().max(1).min(jobs.len())
+    batch.iter().take_while(fits).count().max(1).min(batch.len())
 }
 
 /// Sends what comes until the stream or the queue ends.
-async fn write(
+async fn send_frames(
     frames: mpsc::Sender<Frame>,
-    queue: &mut mpsc::Receiver<Job>,
-    jobs: &mut Vec<Job>,
-    unanswered: &Unanswered,
+    queue: &mut mpsc::Receiver<QueuedWrite>,
+    batch: &mut Vec<QueuedWrite>,
+    in_flight: &InFlightWrites,
     broken: &CancellationToken,
 ) {
     loop {
-        while !jobs.is_empty() {
-            let Some(frame) = unanswered.frame(jobs) else {
+        while !batch.is_empty() {
+            let Some(frame) = in_flight.take_frame(batch) else {
                 return;
             };
             let sent = tokio::select! {
@@ -154,33 +158,33 @@ async fn write(
                 return;
             }
         }
-        if !receive(queue, jobs, broken).await {
+        if !receive_batch(queue, batch, broken).await {
             return;
         }
     }
 }
 
 /// Hands answers out until the stream ends.
-async fn read(mut answers: Streaming<Frame>, unanswered: &Unanswered, broken: &CancellationToken) {
+async fn read_responses(mut responses: Streaming<Frame>, in_flight: &InFlightWrites, broken: &CancellationToken) {
     let reason = loop {
-        match answers.next().await {
+        match responses.next().await {
             Some(Ok(frame)) => match frame.read() {
-                Ok(response) => unanswered.answer(response),
+                Ok(response) => in_flight.complete(response),
                 Err(status) => break status.message().to_owned(),
             },
-            Some(Err(status)) => break CallError::from(status).to_string(),
+            Some(Err(status)) => break PeerCallError::from(status).to_string(),
             None => break "the leader closed the stream".to_owned(),
         }
     };
-    unanswered.close(&reason);
+    in_flight.close(&reason);
     broken.cancel();
 }
 
-fn attempt(item: ForwardAnswer) -> WriteAttempt {
+fn decode_attempt(item: ForwardAnswer) -> WriteAttempt {
     let failure = item.failure();
     match (item.answer, failure) {
-        (Some(answer), _) => match wire::decode_answer(answer) {
-            Ok(answer) => WriteAttempt::applied(answer.position, answer.verdict),
+        (Some(result), _) => match wire::decode_answer(result) {
+            Ok(result) => WriteAttempt::applied(result.position, result.verdict),
             Err(error) => WriteAttempt::Unknown(error.to_string()),
         },
         (None, ForwardFailure::NotLeader) => WriteAttempt::NotLeader,
@@ -191,7 +195,7 @@ fn attempt(item: ForwardAnswer) -> WriteAttempt {
     }
 }
 
-fn reply(answer: oneshot::Sender<WriteAttempt>, attempt: WriteAttempt) {
+fn reply(responder: oneshot::Sender<WriteAttempt>, attempt: WriteAttempt) {
     // Whoever has given up needs no answer.
-    let _ = answer.send(attempt);
+    let _ = responder.send(attempt);
 }

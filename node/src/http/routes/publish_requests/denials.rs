@@ -7,20 +7,20 @@ use confman_core::proposal::{AuthenticatedReview, Proposal};
 use confman_core::publish_request::{Decision, PublishRequest};
 use confman_store::{ReadError, SnapshotView};
 
-use super::decide::command;
+use super::decide::decision_command;
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::CredentialError;
-use crate::auth::known::Known;
 use crate::time::now;
 
 /// What `caller` would be told now. A Kubernetes login can decide only what an object stands for.
-pub(super) fn of(
+pub(super) fn for_caller(
     view: &SnapshotView<'_>,
     at: LogPosition,
     request: &PublishRequest,
-    (caller, is_kubernetes_login): (&Known, bool),
+    (caller, is_kubernetes_login): (&AuthenticatedCaller, bool),
 ) -> Result<RefusalsView, ReadError> {
     let has_no_channel = is_kubernetes_login && request.review_stamp_binding().is_none();
-    let refusal = |decided| {
+    let denial = |decision| {
         let review = AuthenticatedReview {
             actor: caller.login.clone(),
             digest: request.digest,
@@ -30,10 +30,10 @@ pub(super) fn of(
             proposed_at: now(),
             trace_id: None,
             idempotency: None,
-            command: command(decided, request.id.clone(), review),
+            command: decision_command(decision, request.id.clone(), review),
         };
-        let refused = decision_refusal(view, at, &proposal)?.as_ref().map(RefusalView::of);
-        Ok::<_, ReadError>(refused.or_else(|| {
+        let rejected = decision_refusal(view, at, &proposal)?.as_ref().map(RefusalView::of);
+        Ok::<_, ReadError>(rejected.or_else(|| {
             has_no_channel.then(|| RefusalView {
                 code: "kubernetesLogin".to_owned(),
                 message: format!("this request was made over HTTP; {}", CredentialError::KubernetesOnly),
@@ -46,10 +46,10 @@ pub(super) fn of(
         message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
     });
     Ok(RefusalsView {
-        approve: refusal(Decision::Approve)?,
-        reject: refusal(Decision::Reject)?,
-        publish: refusal(Decision::Publish)?,
-        withdraw: refusal(Decision::Withdraw)?.or(needs_old_spec),
-        undo: refusal(Decision::Undo)?,
+        approve: denial(Decision::Approve)?,
+        reject: denial(Decision::Reject)?,
+        publish: denial(Decision::Publish)?,
+        withdraw: denial(Decision::Withdraw)?.or(needs_old_spec),
+        undo: denial(Decision::Undo)?,
     })
 }

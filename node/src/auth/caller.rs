@@ -1,5 +1,6 @@
 //! An authenticated caller.
 
+pub use crate::compat::auth_caller::*;
 use confman_core::api_key::KeyScope;
 use confman_core::identity::{ANONYMOUS_REALM, Identity};
 use confman_core::ids::Timestamp;
@@ -7,7 +8,7 @@ use confman_core::principal::{Actor, Principal, PrincipalKind};
 
 /// Who calls, and what their credential is for at most. Roles are given to the person.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Known {
+pub struct AuthenticatedCaller {
     /// As they logged in; commands carry this, and the state machine decides who it is.
     pub login: Actor,
     /// The person behind the login.
@@ -18,7 +19,7 @@ pub struct Known {
     pub expires_at: Option<Timestamp>,
 }
 
-impl Known {
+impl AuthenticatedCaller {
     /// Somebody whose login is their name, without scope and end.
     pub fn unlimited(login: Actor) -> Self {
         Self {
@@ -41,12 +42,12 @@ impl Known {
 
     /// A caller without a credential, where such may read.
     pub fn anonymous() -> Self {
-        let mut known = Self::unlimited(Actor::new(Principal {
+        let mut caller = Self::unlimited(Actor::new(Principal {
             kind: PrincipalKind::User,
             realm: ANONYMOUS_REALM.to_owned(),
             name: "anonymous".to_owned(),
         }));
-        known.scope.read_only = true;
-        known
+        caller.scope.read_only = true;
+        caller
     }
 }

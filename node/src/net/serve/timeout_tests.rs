@@ -10,32 +10,32 @@ use tokio::task::JoinHandle;
 
 use super::*;
 
-const SHORT: Duration = Duration::from_millis(100);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 /// What the client takes of an answer that it does not read.
 const WINDOW: u32 = 1000;
 
 /// The client's end of a connection that is served with little patience.
-fn connected(router: &Router) -> DuplexStream {
+fn connect(router: &Router) -> DuplexStream {
     let (near, far) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
-    let client = Client {
+    let client = ClientInfo {
         remote: RemoteAddress(address),
         proxies: TrustedProxies::default(),
         connection: Connection::new(
-            &Pool::new(ConnectionLimits::default()),
+            &ConnectionPool::new(ConnectionLimits::default()),
             Peer {
                 address,
                 is_proxy: false,
             },
         ),
         certificates: None,
-        idle: SHORT,
+        idle_timeout: SHORT_TIMEOUT,
     };
     let router = router.clone();
     tokio::spawn(async move {
-        exchange(
+        serve_http(
             near,
-            &builder(SHORT, Windows::WIDE),
+            &connection_builder(SHORT_TIMEOUT, FlowControlWindows::WIDE),
             (router, client),
             CancellationToken::new(),
         )
@@ -46,20 +46,20 @@ fn connected(router: &Router) -> DuplexStream {
 
 /// A client over HTTP/2, and what ends with its connection.
 async fn http2(router: &Router) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
-    let stream = TokioIo::new(connected(router));
+    let stream = TokioIo::new(connect(router));
     let mut client = http2::Builder::new(TokioExecutor::new());
     let client = client.initial_stream_window_size(WINDOW).handshake(stream).await;
     let (sender, connection) = client.expect("the other side speaks HTTP/2");
     (sender, tokio::spawn(connection))
 }
 
-fn ask(path: &str) -> Request<Empty<bytes::Bytes>> {
+fn get_request(path: &str) -> Request<Empty<bytes::Bytes>> {
     let request = Request::get(format!("http://node{path}"));
     request.body(Empty::new()).expect("a request")
 }
 
 #[tokio::test]
-async fn a_connection_without_a_request_is_closed_and_one_that_waits_for_its_answer_is_not() {
+async fn idle_connection_closes_but_busy_one_stays() {
     let answer = CancellationToken::new();
     let awaited = answer.clone();
     let slow = move || async move {
@@ -68,26 +68,26 @@ async fn a_connection_without_a_request_is_closed_and_one_that_waits_for_its_ans
     };
     let router = Router::new().route("/", get(slow));
     let (mut busy, _connection) = http2(&router).await;
-    let asked = tokio::spawn(busy.send_request(ask("/")));
+    let pending = tokio::spawn(busy.send_request(get_request("/")));
 
     let (_idle, connection) = http2(&router).await;
     let ended = connection.await.expect("it does not panic");
     assert!(ended.is_ok(), "it is said goodbye to: {ended:?}");
     for sent in ["", "PRI * HTT", "GET / HT"] {
-        let mut stream = connected(&router);
+        let mut stream = connect(&router);
         stream.write_all(sent.as_bytes()).await.expect("it is open");
         let closed = stream.read_to_end(&mut Vec::new()).await;
         assert!(closed.is_ok(), "{sent:?}");
     }
 
     answer.cancel();
-    let answer = asked.await.expect("it does not panic").expect("an answer");
+    let answer = pending.await.expect("it does not panic").expect("an answer");
     let body = answer.into_body().collect().await.expect("a whole answer");
     assert_eq!(body.to_bytes(), "at last");
 }
 
 #[tokio::test]
-async fn an_answer_that_nobody_takes_is_dropped_and_one_that_has_nothing_to_say_is_not() {
+async fn unread_response_is_dropped_but_quiet_stream_stays() {
     let dropped = [CancellationToken::new(), CancellationToken::new()];
     let [large, quiet] = dropped.clone();
     let large = move || async move {
@@ -109,14 +109,14 @@ async fn an_answer_that_nobody_takes_is_dropped_and_one_that_has_nothing_to_say_
     let router = Router::new().route("/large", get(large)).route("/quiet", get(quiet));
     let (mut client, _connection) = http2(&router).await;
     let [dropped, kept] = dropped;
-    let _quiet = client.send_request(ask("/quiet")).await.expect("an answer");
-    let large = client.send_request(ask("/large")).await.expect("an answer");
+    let _quiet = client.send_request(get_request("/quiet")).await.expect("an answer");
+    let large = client.send_request(get_request("/large")).await.expect("an answer");
     dropped.cancelled().await;
     assert!(!kept.is_cancelled());
     assert!(large.into_body().collect().await.is_err(), "the client learns of it");
 
     // Who takes it piece by piece gets it all.
-    let large = client.send_request(ask("/large")).await;
+    let large = client.send_request(get_request("/large")).await;
     let body = large.expect("an answer").into_body().collect().await;
     assert_eq!(body.expect("a whole answer").to_bytes().len(), 1 << 20);
 }

@@ -17,14 +17,15 @@ use openraft::storage::{RaftLogReader as _, RaftLogStorage as _, RaftStateMachin
 use tokio::time::Instant;
 
 use super::Raft;
-use super::bootstrap::ask_who;
+use super::bootstrap::send_hello;
 use super::peers::Peers;
 use super::wire::HelloResponse;
+pub use crate::compat::raft_log_integrity::*;
 
 /// Longest time that a node waits for a majority before it takes part without a vote.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Between two rounds of questions.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// This node has forgotten entries that it had acknowledged.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +34,7 @@ const PAUSE: Duration = Duration::from_millis(100);
      restored from an old copy, or has lost what was written to it. It must not vote after data loss. Empty the data \
      directory, so that this node joins as a new member"
 )]
-pub struct Forgotten {
+pub struct LogLossError {
     member: String,
     known: u64,
     own: u64,
@@ -41,9 +42,9 @@ pub struct Forgotten {
 
 /// Whether this node votes: not before it knows that it has forgotten nothing. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Ballot(Arc<AtomicBool>);
+pub struct VoteGate(Arc<AtomicBool>);
 
-impl Ballot {
+impl VoteGate {
     /// From now on.
     pub fn open(&self) {
         self.0.store(true, Ordering::Release);
@@ -57,7 +58,7 @@ impl Ballot {
 
 /// What is on the volume of this node before it takes part.
 #[derive(Clone, Debug, Default)]
-pub struct OwnMemory {
+pub struct PersistedRaftState {
     /// Index of the last entry of its log; 0 if there is none.
     last_index: u64,
     /// Term that it has voted in.
@@ -66,7 +67,7 @@ pub struct OwnMemory {
     membership: Membership,
 }
 
-impl OwnMemory {
+impl PersistedRaftState {
     /// Reads it.
     ///
     /// # Errors
@@ -90,7 +91,7 @@ impl OwnMemory {
 
     /// True if the node was a member, or has voted, before.
     pub fn was_used(&self) -> bool {
-        self.last_index > 0 || self.term > 0 || self.members() > 0
+        self.last_index > 0 || self.term > 0 || self.member_count() > 0
     }
 
     /// Asks the other members, before this node takes part, whether one knows more of this node than the node itself. The leader knows
@@ -102,17 +103,17 @@ impl OwnMemory {
     ///
     /// # Errors
     /// If one knows more.
-    pub async fn check(&self, peers: &Peers) -> Result<bool, Forgotten> {
-        let give_up = Instant::now() + PATIENCE;
+    pub async fn check(&self, peers: &Peers) -> Result<bool, LogLossError> {
+        let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {
-            let answers = self.ask(peers).await;
-            let is_confirmed = self.is_confirmed(peers.speaker().node_id, &answers)?;
+            let responses = self.query_members(peers).await;
+            let is_confirmed = self.is_confirmed(peers.local_node().node_id, &responses)?;
             // The only voter gives its learners time to object: on a newer volume they may vote.
-            let has_heard = !answers.is_empty() || self.members() <= 1;
-            if is_confirmed && has_heard || Instant::now() >= give_up {
+            let has_response = !responses.is_empty() || self.member_count() <= 1;
+            if is_confirmed && has_response || Instant::now() >= deadline {
                 return Ok(is_confirmed);
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -123,21 +124,21 @@ impl OwnMemory {
         raft: Raft,
         mut log: LogStore,
         peers: Peers,
-        ballot: Ballot,
+        vote_gate: VoteGate,
     ) -> impl Future<Output = ()> + Send + 'static {
         tracing::warn!("this node may not vote yet: too few members have confirmed that its log is intact");
         raft.runtime_config().elect(false);
         async move {
             loop {
-                let answers = self.ask(&peers).await;
+                let responses = self.query_members(&peers).await;
                 // After the answers: what they know of may have come from a leader meanwhile.
                 if self.refresh(&raft, &mut log).await.is_err() {
                     // The log has ended the node.
                     return;
                 }
-                match self.is_confirmed(peers.speaker().node_id, &answers) {
+                match self.is_confirmed(peers.local_node().node_id, &responses) {
                     Ok(true) => break,
-                    Ok(false) => tokio::time::sleep(PAUSE).await,
+                    Ok(false) => tokio::time::sleep(RETRY_DELAY).await,
                     Err(forgotten) => {
                         tracing::error!(%forgotten, "this node cannot continue");
                         // It has stopped already if this fails.
@@ -147,7 +148,7 @@ impl OwnMemory {
                 }
             }
             tracing::info!("this node may vote");
-            ballot.open();
+            vote_gate.open();
             raft.runtime_config().elect(true);
         }
     }
@@ -165,52 +166,58 @@ impl OwnMemory {
         Ok(())
     }
 
-    fn members(&self) -> usize {
+    fn member_count(&self) -> usize {
         self.membership.nodes().count()
     }
 
     /// What is said at the address of each other member, where somebody answers. Learners too: one of them may lead by now.
-    async fn ask(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
+    async fn query_members(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
         let others = self
             .membership
             .nodes()
-            .filter(|(id, _)| **id != peers.speaker().node_id);
-        let answers = others.map(async |(id, member)| {
-            let answer = ask_who(peers, &member.address, Bytes::new()).await.ok()?;
-            Some((*id, answer))
+            .filter(|(id, _)| **id != peers.local_node().node_id);
+        let requests = others.map(async |(id, member)| {
+            let response = send_hello(peers, &member.address, Bytes::new()).await.ok()?;
+            Some((*id, response))
         });
-        futures::future::join_all(answers).await.into_iter().flatten().collect()
+        futures::future::join_all(requests)
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// True if those who answered and this node, `own`, are a majority of the voters. Of two sets either will do: the others may have
     /// ended the change, and need this vote.
-    fn is_confirmed(&self, own: NodeId, answers: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, Forgotten> {
+    fn is_confirmed(&self, own: NodeId, responses: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, LogLossError> {
         for (id, member) in self.membership.nodes() {
-            answers.get(id).map_or(Ok(()), |answer| self.compare(member, answer))?;
+            responses
+                .get(id)
+                .map_or(Ok(()), |response| self.check_response(member, response))?;
         }
         // A node that has taken a member's place speaks for it, or a member that missed the change could never vote. Not while it is empty.
         let vouches = |id: NodeId| {
             id == own
-                || answers
+                || responses
                     .get(&id)
-                    .is_some_and(|answer| answer.node_id == id || !answer.empty)
+                    .is_some_and(|response| response.node_id == id || !response.empty)
         };
         let has_majority =
             |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| vouches(**id)).count() > voters.len() / 2;
-        Ok(self.members() == 0 || self.membership.get_joint_config().iter().any(has_majority))
+        Ok(self.member_count() == 0 || self.membership.get_joint_config().iter().any(has_majority))
     }
 
-    fn compare(&self, member: &Member, answer: &HelloResponse) -> Result<(), Forgotten> {
-        let by_leader = if answer.term >= self.term {
-            answer.matched_index
+    fn check_response(&self, member: &Member, response: &HelloResponse) -> Result<(), LogLossError> {
+        let by_leader = if response.term >= self.term {
+            response.matched_index
         } else {
             0
         };
-        let known = by_leader.max(answer.kept_index);
+        let known = by_leader.max(response.kept_index);
         if known <= self.last_index {
             return Ok(());
         }
-        Err(Forgotten {
+        Err(LogLossError {
             member: member.address.clone(),
             known,
             own: self.last_index,
@@ -223,33 +230,33 @@ mod tests {
     use super::*;
 
     /// Whether node 1 of four members may vote once the members `answering` have answered.
-    fn may_vote(voters: &[&[NodeId]], answering: &[NodeId]) -> bool {
+    fn may_vote(voters: &[&[NodeId]], responding: &[NodeId]) -> bool {
         let member = |id| Member {
             address: format!("node-{id}:7000"),
         };
         let members: BTreeMap<_, _> = (1..=4).map(|id| (id, member(id))).collect();
         let voters = voters.iter().map(|set| set.iter().copied().collect()).collect();
-        let memory = OwnMemory {
+        let persisted = PersistedRaftState {
             membership: Membership::new(voters, members).expect("each voter is a member"),
-            ..OwnMemory::default()
+            ..PersistedRaftState::default()
         };
-        let answer = |node_id| HelloResponse {
+        let response = |node_id| HelloResponse {
             node_id,
             ..HelloResponse::default()
         };
-        let answers = answering.iter().map(|id| (*id, answer(*id))).collect();
-        memory.is_confirmed(1, &answers).expect("nothing is forgotten")
+        let responses = responding.iter().map(|id| (*id, response(*id))).collect();
+        persisted.is_confirmed(1, &responses).expect("nothing is forgotten")
     }
 
     #[test]
-    fn learners_neither_hold_up_a_vote_nor_allow_it() {
+    fn learners_neither_block_nor_allow_voting() {
         assert!(may_vote(&[&[1]], &[]));
         assert!(may_vote(&[&[1, 2, 3]], &[2]));
         assert!(!may_vote(&[&[1, 2, 3]], &[4]));
     }
 
     #[test]
-    fn while_the_membership_changes_a_majority_of_the_new_voters_will_do() {
+    fn joint_config_accepts_majority_of_new_voters() {
         assert!(may_vote(&[&[1, 2, 3], &[1, 2, 4]], &[4]));
         assert!(!may_vote(&[&[1, 2, 3], &[1, 2, 4]], &[]));
     }

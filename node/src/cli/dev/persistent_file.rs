@@ -9,18 +9,18 @@ use anyhow::Context as _;
 
 /// The content of the file `name` in `folder`: what `make` gives where there is none yet. Nobody else may read it: it
 /// signs or opens what only the owner of the folder may.
-pub(super) fn kept(
-    folder: &Path,
+pub(super) fn read_or_create(
+    dir: &Path,
     name: &str,
     make: impl FnOnce() -> anyhow::Result<Vec<u8>>,
 ) -> anyhow::Result<Vec<u8>> {
-    let path = folder.join(name);
+    let path = dir.join(name);
     match std::fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         read => return read.with_context(|| format!("cannot read the file {name}")),
     }
     let content = make()?;
-    std::fs::create_dir_all(folder)
+    std::fs::create_dir_all(dir)
         .and_then(|()| OpenOptions::new().write(true).create_new(true).mode(0o600).open(path))
         .and_then(|mut file| file.write_all(&content))
         .with_context(|| format!("cannot write the file {name}"))?;

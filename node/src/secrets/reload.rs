@@ -8,10 +8,10 @@ use std::time::Duration;
 use confman_core::causes::with_causes;
 use tokio_util::sync::CancellationToken;
 
-use super::{Keys, Secrets};
+use super::{EncryptionKeySet, Secrets};
 
 /// A mounted Secret changes a minute after it was written; looking more often than this gains nothing.
-const LOOK_AGAIN: Duration = Duration::from_secs(5);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The other voters of the cluster.
 pub trait Voters: Send + Sync {
@@ -23,39 +23,43 @@ impl Secrets {
     /// Reads the file at `path`: lines of `NAME:BASE64`, the first seals, all open. Without a file that can be used the node
     /// runs, and refuses what it would have to seal: everything else needs no keys.
     pub fn load(&self, path: &Path) {
-        match Keys::read(path) {
+        match EncryptionKeySet::read(path) {
             Ok(keys) => self.keys.store(Some(Arc::new(keys))),
-            Err(error) => tell(&with_causes(&error)),
+            Err(error) => log_load_error(&with_causes(&error)),
         }
     }
 
     /// Takes up what changes in that file, until `stop`. What cannot be used is logged, and the last keys stay in use.
-    pub async fn follow(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
-        let mut told = None;
-        while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
+    pub async fn reload_periodically(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
+        let mut last_error = None;
+        while stop
+            .run_until_cancelled(tokio::time::sleep(RELOAD_INTERVAL))
+            .await
+            .is_some()
+        {
             let file = path.clone();
-            let Ok(found) = tokio::task::spawn_blocking(move || Keys::read(&file)).await else {
+            let Ok(loaded) = tokio::task::spawn_blocking(move || EncryptionKeySet::read(&file)).await else {
                 return;
             };
-            match found {
+            match loaded {
                 Ok(keys) => {
-                    told = None;
-                    self.take_up(keys, &voters).await;
+                    last_error = None;
+                    self.install_keys(keys, &voters).await;
                 }
                 Err(error) => {
                     let error = with_causes(&error);
-                    if told.as_ref() != Some(&error) {
-                        tell(&error);
+                    if last_error.as_ref() != Some(&error) {
+                        log_load_error(&error);
                     }
-                    told = Some(error);
+                    last_error = Some(error);
                 }
             }
         }
     }
 
-    async fn take_up(&self, mut keys: Keys, voters: &impl Voters) {
+    async fn install_keys(&self, mut keys: EncryptionKeySet, voters: &impl Voters) {
         let before = self.current_name();
-        if let Some(before) = before.as_ref().filter(|before| keys.waits_behind(before)) {
+        if let Some(before) = before.as_ref().filter(|before| keys.is_demoted(before)) {
             let others = voters.key_names().await;
             if !keys.is_known_to_all(others.iter().map(Vec::as_slice)) {
                 keys.current.clone_from(before);
@@ -69,10 +73,10 @@ impl Secrets {
     }
 }
 
-impl Keys {
+impl EncryptionKeySet {
     /// Whether the key `before`, which has sealed until now, is still there behind a newer one.
-    fn waits_behind(&self, before: &str) -> bool {
-        self.current != before && self.by_name.contains_key(before)
+    fn is_demoted(&self, previous: &str) -> bool {
+        self.current != previous && self.by_name.contains_key(previous)
     }
 
     /// Whether the first key is among those of every other node.
@@ -81,7 +85,7 @@ impl Keys {
     }
 }
 
-fn tell(error: &str) {
+fn log_load_error(error: &str) {
     tracing::error!(
         error,
         "cannot load the encryption keys (sealing keys); the previous ones stay in use"
@@ -93,12 +97,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_key_seals_once_every_voter_that_answers_has_it() {
+    fn new_key_encrypts_once_all_reachable_voters_have_it() {
         let key = |name: &str| format!("{name}:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
-        let keys = Keys::parse(&(key("new") + &key("old"))).expect("keys");
-        assert!(keys.waits_behind("old"));
-        assert!(!keys.waits_behind("new"), "it seals already");
-        assert!(!keys.waits_behind("gone"), "it can seal no more");
+        let keys = EncryptionKeySet::parse(&(key("new") + &key("old"))).expect("keys");
+        assert!(keys.is_demoted("old"));
+        assert!(!keys.is_demoted("new"), "it seals already");
+        assert!(!keys.is_demoted("gone"), "it can seal no more");
         let (both, old) = (["new".to_owned(), "old".to_owned()], ["old".to_owned()]);
         assert!(keys.is_known_to_all([]));
         assert!(keys.is_known_to_all([both.as_slice(), &both]));

@@ -9,38 +9,38 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
 /// A connection whose writes fail when nothing moves for too long.
-pub(super) struct Patient<S> {
+pub(super) struct WriteTimeout<S> {
     stream: S,
     limit: Duration,
     /// Runs while the other side takes nothing.
-    standstill: Option<Pin<Box<Sleep>>>,
+    stall_timer: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S> Patient<S> {
+impl<S> WriteTimeout<S> {
     /// Waits up to `limit` for the other side to take anything.
     pub(super) fn new(stream: S, limit: Duration) -> Self {
         Self {
             stream,
             limit,
-            standstill: None,
+            stall_timer: None,
         }
     }
 
-    fn bounded<T>(&mut self, context: &mut Context<'_>, moved: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if moved.is_ready() {
-            self.standstill = None;
-            return moved;
+    fn poll_with_timeout<T>(&mut self, context: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        if polled.is_ready() {
+            self.stall_timer = None;
+            return polled;
         }
         let limit = self.limit;
-        let standstill = self.standstill.get_or_insert_with(|| Box::pin(sleep(limit)));
-        standstill.as_mut().poll(context).map(|()| {
+        let stall_timer = self.stall_timer.get_or_insert_with(|| Box::pin(sleep(limit)));
+        stall_timer.as_mut().poll(context).map(|()| {
             let text = "the client is not reading the response";
             Err(io::Error::new(io::ErrorKind::TimedOut, text))
         })
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -50,10 +50,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let moved = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.bounded(context, moved)
+        let polled = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.poll_with_timeout(context, polled)
     }
 
     fn poll_write_vectored(
@@ -61,8 +61,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
         context: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let moved = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
-        self.bounded(context, moved)
+        let polled = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
+        self.poll_with_timeout(context, polled)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -70,13 +70,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let moved = Pin::new(&mut self.stream).poll_flush(context);
-        self.bounded(context, moved)
+        let polled = Pin::new(&mut self.stream).poll_flush(context);
+        self.poll_with_timeout(context, polled)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let moved = Pin::new(&mut self.stream).poll_shutdown(context);
-        self.bounded(context, moved)
+        let polled = Pin::new(&mut self.stream).poll_shutdown(context);
+        self.poll_with_timeout(context, polled)
     }
 }
 
@@ -88,10 +88,10 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_client_that_takes_nothing_is_hung_up_on_and_a_slow_one_is_not() {
+    async fn stalled_reader_times_out_but_slow_reader_succeeds() {
         let limit = Duration::from_millis(400);
         let (near, mut far) = duplex(4);
-        let mut near = Patient::new(near, limit);
+        let mut near = WriteTimeout::new(near, limit);
         let slow = tokio::spawn(async move {
             let mut byte = [0];
             for _ in 0..4 {

@@ -13,32 +13,36 @@ use hyper::body::{Frame, SizeHint};
 use hyper::rt::Executor;
 use tokio::time::{Sleep, sleep};
 
-use super::connections::UnderWay;
+use super::connections::InFlightRequest;
 
 /// Most of an answer that is handed over at once: what is handed over is kept until the client takes it.
-const PIECE: usize = 16 * 1024;
+const MAX_CHUNK_BYTES: usize = 16 * 1024;
 
 thread_local! {
     /// Whether the last answer that was asked for a piece had one; none while no answer was asked.
-    static HAD_PIECE: Cell<Option<bool>> = const { Cell::new(None) };
+    static BODY_WAS_READY: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
 /// The body of an answer. Its request is under way until it is dropped.
-pub(super) struct Answer {
+pub(super) struct ResponseBody {
     body: Body,
     /// What is left of the last frame.
     rest: Bytes,
-    piece: usize,
-    _under_way: UnderWay,
+    chunk_size: usize,
+    _in_flight: InFlightRequest,
 }
 
-impl Answer {
-    pub(super) fn new(body: Body, version: Version, under_way: UnderWay) -> Self {
+impl ResponseBody {
+    pub(super) fn new(body: Body, version: Version, in_flight: InFlightRequest) -> Self {
         Self {
             body,
             rest: Bytes::new(),
-            piece: if version >= Version::HTTP_2 { PIECE } else { usize::MAX },
-            _under_way: under_way,
+            chunk_size: if version >= Version::HTTP_2 {
+                MAX_CHUNK_BYTES
+            } else {
+                usize::MAX
+            },
+            _in_flight: in_flight,
         }
     }
 
@@ -52,12 +56,12 @@ impl Answer {
                 ended => return Poll::Ready(ended),
             }
         }
-        let piece = self.rest.split_to(self.rest.len().min(self.piece));
-        Poll::Ready(Some(Ok(Frame::data(piece))))
+        let chunk = self.rest.split_to(self.rest.len().min(self.chunk_size));
+        Poll::Ready(Some(Ok(Frame::data(chunk))))
     }
 }
 
-impl HttpBody for Answer {
+impl HttpBody for ResponseBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -66,7 +70,7 @@ impl HttpBody for Answer {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let polled = self.poll_body(context);
-        HAD_PIECE.set(Some(polled.is_ready()));
+        BODY_WAS_READY.set(Some(polled.is_ready()));
         polled
     }
 
@@ -85,31 +89,31 @@ impl HttpBody for Answer {
 
 /// Runs the streams of HTTP/2 connections, and ends one whose client takes nothing of its answer for so long.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Streams(pub(super) Duration);
+pub(super) struct StreamExecutor(pub(super) Duration);
 
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
     fn execute(&self, stream: F) {
-        tokio::spawn(attended(stream, self.0));
+        tokio::spawn(with_stall_timeout(stream, self.0));
     }
 }
 
-async fn attended(stream: impl Future<Output = ()>, limit: Duration) {
+async fn with_stall_timeout(stream: impl Future<Output = ()>, limit: Duration) {
     let mut stream = pin!(stream);
     // Runs while a piece waits for the client.
-    let mut standstill: Option<Pin<Box<Sleep>>> = None;
+    let mut stall_timer: Option<Pin<Box<Sleep>>> = None;
     std::future::poll_fn(|context| {
-        HAD_PIECE.set(None);
+        BODY_WAS_READY.set(None);
         if stream.as_mut().poll(context).is_ready() {
             return Poll::Ready(());
         }
-        match HAD_PIECE.get() {
-            Some(true) => standstill = Some(Box::pin(sleep(limit))),
+        match BODY_WAS_READY.get() {
+            Some(true) => stall_timer = Some(Box::pin(sleep(limit))),
             // It is the node that has nothing to say.
-            Some(false) => standstill = None,
+            Some(false) => stall_timer = None,
             None => {}
         }
-        match &mut standstill {
-            Some(standstill) => standstill.as_mut().poll(context),
+        match &mut stall_timer {
+            Some(stall_timer) => stall_timer.as_mut().poll(context),
             None => Poll::Pending,
         }
     })

@@ -16,24 +16,25 @@ use super::Raft;
 use super::channel::without_brackets;
 use super::freshness::Freshness;
 use super::wire::sender;
+pub use crate::compat::raft_peer_auth::*;
 use crate::net::remote::PeerCertificates;
 use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
 
 /// Who has not heard of a leader for this long may have missed who is a member: longer than the longest election timeout, unless that was
 /// raised; then nobody stands for election any sooner.
-const KNOWS_WITHIN: Duration = Duration::from_secs(3);
+const MAX_MEMBERSHIP_AGE: Duration = Duration::from_secs(3);
 
 /// Compares senders with the membership. Cheap to clone.
 #[derive(Clone)]
-pub struct Senders {
+pub struct PeerAuthInterceptor {
     raft: Raft,
     state: StateReader,
     freshness: Freshness,
     metrics: Metrics,
 }
 
-impl Senders {
+impl PeerAuthInterceptor {
     /// Of the cluster that `raft` takes part in.
     pub fn new(raft: Raft, state: StateReader, freshness: Freshness, metrics: Metrics) -> Self {
         Self {
@@ -45,7 +46,7 @@ impl Senders {
     }
 
     /// Why a call `from` this node is refused that shows `leaf`.
-    fn refusal(&self, from: NodeId, leaf: &CertificateDer<'_>) -> Option<String> {
+    fn rejection_reason(&self, from: NodeId, leaf: &CertificateDer<'_>) -> Option<String> {
         match self.host_of(from) {
             Some(host) if is_for_host(leaf, &host) => None,
             Some(host) => Some(format!(
@@ -55,7 +56,7 @@ impl Senders {
                 "node {from} is no member: it was removed from the cluster; empty its data directory, so that it can join as a new member"
             )),
             // A node that is behind meets new members first as leaders or candidates: it must not refuse them.
-            None if !self.knows_the_members(from) => None,
+            None if !self.has_current_membership(from) => None,
             None => Some(format!("node {from} is no member")),
         }
     }
@@ -70,7 +71,7 @@ impl Senders {
     }
 
     /// Whether this node follows, or is, a leader other than `from`, and so knows of every change that has counted.
-    fn knows_the_members(&self, from: NodeId) -> bool {
+    fn has_current_membership(&self, from: NodeId) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let age = match metrics.current_leader {
@@ -81,23 +82,23 @@ impl Senders {
                 .freshness
                 .age(metrics.last_applied.map_or(0, |applied| applied.index)),
         };
-        age.is_some_and(|age| age < KNOWS_WITHIN)
+        age.is_some_and(|age| age < MAX_MEMBERSHIP_AGE)
     }
 }
 
-impl Interceptor for Senders {
+impl Interceptor for PeerAuthInterceptor {
     /// Takes calls whose headers were checked.
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
         // Without TLS a node is alone on its loopback.
-        let shown = request.extensions().get::<PeerCertificates>();
-        let Some(leaf) = shown.and_then(|PeerCertificates(chain)| chain.first()) else {
+        let certificates = request.extensions().get::<PeerCertificates>();
+        let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
             return Ok(request);
         };
-        let refused = sender(request.metadata()).and_then(|from| self.refusal(from, leaf));
-        let Some(refused) = refused else {
+        let rejection = sender(request.metadata()).and_then(|from| self.rejection_reason(from, leaf));
+        let Some(rejection) = rejection else {
             return Ok(request);
         };
-        self.metrics.tls_refused("peer", "no-member");
-        Err(Status::failed_precondition(refused))
+        self.metrics.record_tls_rejection("peer", "no-member");
+        Err(Status::failed_precondition(rejection))
     }
 }

@@ -14,14 +14,15 @@ use confman_core::principal::Actor;
 use http::request::Parts;
 use http::{HeaderMap, Uri, Version};
 
-use super::reservation::Reservation;
-use super::work::Work;
+use super::concurrency::RequestSlot;
+use super::reservation::BodyReservation;
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
-use crate::auth::known::Known;
+pub use crate::compat::http_extract_context::*;
 #[doc(hidden)]
 pub use crate::net::remote::{PeerCertificates, RemoteAddress};
-use crate::net::serve::connections::{Connection, Parked};
-use crate::raft::propose::Origin;
+use crate::net::serve::connections::{Connection, ParkGuard};
+use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadError;
 use crate::shares::Share;
 use crate::telemetry::trace::Trace;
@@ -32,15 +33,15 @@ pub enum Caller {
     /// The route is open.
     Anyone,
     /// Somebody who logged in, and with what.
-    Known(Arc<Known>, Credential),
+    Known(Arc<AuthenticatedCaller>, Credential),
     /// Nobody in particular, where such may read.
-    Anonymous(Arc<Known>),
+    Anonymous(Arc<AuthenticatedCaller>),
     /// The operator, by the certificate of its connection.
     Courier,
 }
 
 /// A request that passed the entrance.
-pub struct Call {
+pub struct RequestContext {
     /// Its row in the route table.
     pub route: &'static Route,
     /// Who calls.
@@ -48,32 +49,32 @@ pub struct Call {
     /// Its ids.
     pub trace: Trace,
     /// Its place among those who are worked for; none on routes that always answer.
-    pub work: Option<Work>,
+    pub work: Option<RequestSlot>,
     /// Its part of the memory budget; none for reads and for the operator.
-    pub(crate) reservation: Option<Reservation>,
+    pub(crate) reservation: Option<BodyReservation>,
     /// The request without its body, which is still unread.
     head: Parts,
     /// Checked against the route's parameters.
     query: Vec<(String, String)>,
 }
 
-impl Call {
+impl RequestContext {
     /// Checks the query: only parameters of the route, each at most once.
     pub fn new(
         route: &'static Route,
         caller: Caller,
-        (trace, work): (Trace, Option<Work>),
+        (trace, slot): (Trace, Option<RequestSlot>),
         mut head: Parts,
     ) -> Result<Self, Problem> {
         let query = parse_query(route, &head.uri)?;
-        if let Some(uri) = with_separators(&head.uri) {
+        if let Some(uri) = decode_separators(&head.uri) {
             head.uri = uri;
         }
         Ok(Self {
             route,
             caller,
             trace,
-            work,
+            work: slot,
             reservation: None,
             head,
             query,
@@ -81,25 +82,25 @@ impl Call {
     }
 
     /// Waits for something that is no work, without a place among those who are worked for.
-    pub async fn pausing<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
-        let Some(work) = &self.work else {
+    pub async fn without_slot<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
+        let Some(slot) = &self.work else {
             return wait.await;
         };
-        work.pause();
-        let came = wait.await?;
-        work.resume()?;
-        Ok(came)
+        slot.pause();
+        let output = wait.await?;
+        slot.resume()?;
+        Ok(output)
     }
 
-    /// As [`Self::pausing`], for what may take long: only so many may wait at once.
-    pub async fn waiting<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
+    /// As [`Self::without_slot`], for what may take long: only so many may wait at once.
+    pub async fn long_wait<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
         let _waiting = self.begin_waiting()?;
-        self.pausing(wait).await
+        self.without_slot(wait).await
     }
 
     /// A place among those who wait for long, until it is dropped.
     pub fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
-        self.work.as_ref().map(Work::wait).transpose()
+        self.work.as_ref().map(RequestSlot::wait).transpose()
     }
 
     /// The path with `/` and `:` as they are meant. Keys are decoded by `confman_api::target`.
@@ -130,7 +131,7 @@ impl Call {
     pub fn parameter(&self, name: &str) -> Option<&str> {
         self.query
             .iter()
-            .find(|(known, _)| known == name)
+            .find(|(given, _)| given == name)
             .map(|(_, value)| value.as_str())
     }
 
@@ -178,24 +179,24 @@ impl Call {
             return Ok(None);
         };
         let duration = parse_duration(text);
-        let wrong = || bad_parameter(name, "must be a number of milliseconds or seconds").limit("like 500ms or 5s");
-        duration.map(Some).ok_or_else(wrong)
+        let invalid = || bad_parameter(name, "must be a number of milliseconds or seconds").limit("like 500ms or 5s");
+        duration.map(Some).ok_or_else(invalid)
     }
 
     /// The connection is this call's alone from now on and counts as such: it needs no place among the others. False if
     /// it carries other calls too.
-    pub fn leave_connection_place(&self) -> bool {
+    pub fn release_connection_slot(&self) -> bool {
         if self.head.version >= Version::HTTP_2 {
             return false;
         }
         if let Some(connection) = self.head.extensions.get::<Connection>() {
-            connection.leave_place();
+            connection.release_slot();
         }
         true
     }
 
     /// Frees the connection's place for as long as this call watches. It must hold a place among the watches.
-    pub fn park_connection(&self) -> Option<Parked> {
+    pub fn park_connection(&self) -> Option<ParkGuard> {
         self.head.extensions.get::<Connection>().map(Connection::park)
     }
 
@@ -211,9 +212,9 @@ impl Call {
     }
 
     /// The caller of a route for known callers, to be asked what they may do.
-    pub fn actor(&self) -> Result<&Known, Problem> {
+    pub fn actor(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
-            Caller::Known(known, _) | Caller::Anonymous(known) => Ok(known),
+            Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
             Caller::Anyone | Caller::Courier => {
                 Err(Problem::new(ProblemType::Unauthorized, "this route needs a credential"))
             }
@@ -231,7 +232,7 @@ impl Call {
     }
 
     /// On whose behalf the call writes.
-    pub fn origin(&self) -> Result<Origin, Problem> {
+    pub fn origin(&self) -> Result<WriteOrigin, Problem> {
         let credential = match &self.caller {
             Caller::Known(_, credential) => credential.clone(),
             Caller::Courier => Credential::Courier,
@@ -240,7 +241,7 @@ impl Call {
                 return Err(Problem::new(ProblemType::Unauthorized, detail));
             }
         };
-        Ok(Origin {
+        Ok(WriteOrigin {
             credential,
             trace_id: Some(self.trace.id().to_owned()),
             idempotency: None,
@@ -251,7 +252,7 @@ impl Call {
 /// `uri` with the slashes and colons of its path that are percent-encoded; none if it has none. Clients that are generated
 /// from the description encode them, since a parameter is one segment to them. Done once, before anything looks at the
 /// path: only a key may still be encoded afterwards.
-fn with_separators(uri: &Uri) -> Option<Uri> {
+fn decode_separators(uri: &Uri) -> Option<Uri> {
     let encoded = uri.path();
     // Nearly every path ends here, and costs one look.
     if !encoded.contains('%') {
@@ -286,27 +287,27 @@ fn parse_query(route: &Route, uri: &Uri) -> Result<Vec<(String, String)>, Proble
     let malformed = |_| bad_parameter("query", "is not a valid query string");
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(uri).map_err(malformed)?;
     for (index, (name, _)) in query.iter().enumerate() {
-        let shown: String = name.chars().take(64).collect();
+        let truncated: String = name.chars().take(64).collect();
         if !route.query.iter().any(|parameter| parameter.name == name) {
-            let known: Vec<_> = route.query.iter().map(|parameter| parameter.name).collect();
-            return Err(bad_parameter(&shown, "is not known here").limit(format!("one of: {}", known.join(", "))));
+            let allowed: Vec<_> = route.query.iter().map(|parameter| parameter.name).collect();
+            return Err(bad_parameter(&truncated, "is not known here").limit(format!("one of: {}", allowed.join(", "))));
         }
         if query[..index].iter().any(|(earlier, _)| earlier == name) {
-            return Err(bad_parameter(&shown, "is given twice"));
+            return Err(bad_parameter(&truncated, "is given twice"));
         }
     }
     Ok(query)
 }
 
 /// A problem with the query parameter `name`.
-pub fn bad_parameter(name: &str, what: &str) -> Problem {
-    Problem::new(ProblemType::InvalidParameter, format!("the parameter {name} {what}")).field(name)
+pub fn bad_parameter(name: &str, reason: &str) -> Problem {
+    Problem::new(ProblemType::InvalidParameter, format!("the parameter {name} {reason}")).field(name)
 }
 
 /// Refuses the parameters in `names`, which mean nothing for what the path names.
-pub fn refuse_parameters(call: &Call, names: &[&str], what: &str) -> Result<(), Problem> {
-    match names.iter().find(|name| call.parameter(name).is_some()) {
-        Some(name) => Err(bad_parameter(name, what)),
+pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> Result<(), Problem> {
+    match names.iter().find(|name| ctx.parameter(name).is_some()) {
+        Some(name) => Err(bad_parameter(name, reason)),
         None => Ok(()),
     }
 }
@@ -344,8 +345,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn encoded_separators_of_a_path_are_read_as_such_once_and_nothing_else_is() {
-        let read = |uri: &'static str| with_separators(&Uri::from_static(uri)).map(|uri| uri.to_string());
+    fn only_path_separators_are_decoded_once() {
+        let read = |uri: &'static str| decode_separators(&Uri::from_static(uri)).map(|uri| uri.to_string());
         assert_eq!(
             read("/config/a%2Fb%2fc?from=1%2F2"),
             Some("/config/a/b/c?from=1%2F2".to_owned())
@@ -358,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_have_a_number_and_a_unit() {
+    fn duration_requires_number_and_unit() {
         assert_eq!(parse_duration("500ms"), Some(Duration::from_millis(500)));
         assert_eq!(parse_duration("5s"), Some(Duration::from_secs(5)));
         assert_eq!(parse_duration("0s"), Some(Duration::ZERO));

@@ -14,15 +14,15 @@ use http::Response;
 use crate::auth::access::lineage;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::call::storage_problem;
+use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
-use crate::raft::validate::JudgeError;
+use crate::raft::validate::ValidationError;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 
 /// What behind the colon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum Subresource {
     /// Everything.
     Whole,
     /// Role assignments.
@@ -37,9 +37,9 @@ pub(super) enum Part {
     Webhooks,
 }
 
-impl Part {
+impl Subresource {
     /// What one must be allowed to do to read it: how webhooks do is for those who can mend them.
-    pub(super) const fn reading(self) -> Action {
+    pub(super) const fn read_action(self) -> Action {
         match self {
             Self::Whole | Self::Roles | Self::Schema | Self::Workflow | Self::Freeze => Action::ReadPublished,
             Self::Webhooks => Action::Govern,
@@ -64,29 +64,33 @@ impl Part {
 }
 
 /// The part of `namespace`.
-pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result<Response<Body>, Problem> {
+pub(super) fn show(
+    app: &App,
+    subresource: Subresource,
+    namespace: &ConfigNamespace,
+) -> Result<Response<Body>, Problem> {
     let governance = &namespace.settings.governance;
-    match part {
-        Part::Whole => {
+    match subresource {
+        Subresource::Whole => {
             let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
             let cluster = app.reader.state().cluster();
             reply::json(
                 &NamespaceView::with_effective_settings(namespace, &lineage, now()).in_cluster(cluster.as_deref()),
             )
         }
-        Part::Roles => reply::json(&RolesView {
+        Subresource::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),
         }),
-        Part::Schema => reply::json(&SchemaBindingView {
+        Subresource::Schema => reply::json(&SchemaBindingView {
             schema: governance.schema.clone(),
         }),
-        Part::Workflow => reply::json(&WorkflowView {
+        Subresource::Workflow => reply::json(&WorkflowView {
             workflow: governance.workflow,
         }),
-        Part::Freeze => reply::json(&FreezeSettingView {
+        Subresource::Freeze => reply::json(&FreezeSettingView {
             freeze: governance.freeze.clone(),
         }),
-        Part::Webhooks => {
+        Subresource::Webhooks => {
             let view = webhooks_view(app.reader.state(), namespace);
             reply::json(&view.map_err(|error| storage_problem(&error))?)
         }
@@ -94,21 +98,25 @@ pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result
 }
 
 /// `settings` with the part in `bytes`.
-pub(super) fn over(part: Part, settings: &NamespaceSettings, bytes: &[u8]) -> Result<NamespaceSettings, Problem> {
+pub(super) fn replace(
+    subresource: Subresource,
+    settings: &NamespaceSettings,
+    bytes: &[u8],
+) -> Result<NamespaceSettings, Problem> {
     let mut settings = settings.clone();
-    match part {
-        Part::Whole => settings = body::parse_json(bytes)?,
-        Part::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
-        Part::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
-        Part::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
-        Part::Freeze => settings.governance.freeze = freeze(bytes)?,
-        Part::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
+    match subresource {
+        Subresource::Whole => settings = body::parse_json(bytes)?,
+        Subresource::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
+        Subresource::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
+        Subresource::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
+        Subresource::Freeze => settings.governance.freeze = parse_freeze(bytes)?,
+        Subresource::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }
     Ok(settings)
 }
 
 /// The freeze in a body. One that is over already would freeze nothing.
-fn freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
+fn parse_freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
     let freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze;
     match freeze
         .as_ref()
@@ -125,18 +133,18 @@ fn freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
 }
 
 /// What the schema of `settings` would break over the live values and open requests of the namespace.
-pub(super) async fn report(
+pub(super) async fn dry_run_schema(
     app: &App,
     path: &NamespacePath,
     settings: &NamespaceSettings,
 ) -> Result<Response<Body>, Problem> {
-    let (judge, path) = (app.judge.clone(), path.clone());
+    let (validator, path) = (app.judge.clone(), path.clone());
     let schema = settings.governance.schema.clone();
-    let broken = tokio::task::spawn_blocking(move || judge.would_break(&path, schema.as_ref())).await;
-    let broken = broken.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))?;
-    let broken = broken.map_err(|error| match error {
-        JudgeError::Refused(rejection) => Problem::from_rejection(rejection),
-        JudgeError::State(_) | JudgeError::Secret(_) | JudgeError::TakesLong => {
+    let breakage = tokio::task::spawn_blocking(move || validator.schema_impact(&path, schema.as_ref())).await;
+    let breakage = breakage.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))?;
+    let breakage = breakage.map_err(|error| match error {
+        ValidationError::Refused(rejection) => Problem::from_rejection(rejection),
+        ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong => {
             tracing::error!(error = with_causes(&error), "a schema dry run failed");
             Problem::new(
                 ProblemType::Internal,
@@ -145,8 +153,8 @@ pub(super) async fn report(
         }
     })?;
     reply::json(&SchemaReport {
-        live: broken.live,
-        requests: broken
+        live: breakage.live,
+        requests: breakage
             .requests
             .into_iter()
             .map(|(id, key, violations)| BrokenRequestView { id, key, violations })
@@ -161,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_subject_is_named_with_its_role() {
+    fn invalid_role_or_subject_reports_field_path() {
         let settings = NamespaceSettings {
             display_name: None,
             description: None,
@@ -169,10 +177,14 @@ mod tests {
             webhooks: Vec::new(),
             governance: Governance::inherited(),
         };
-        let wrong = |body: &str| over(Part::Roles, &settings, body.as_bytes()).expect_err("wrong").field;
-        let subject = wrong(r#"{"roles": {"viewer": ["ada"]}}"#);
-        assert_eq!(subject.as_deref(), Some("roles.viewer[0]"));
-        let role = wrong(r#"{"roles": {"owner": ["user:ada"]}}"#);
+        let invalid_field = |body: &str| {
+            replace(Subresource::Roles, &settings, body.as_bytes())
+                .expect_err("wrong")
+                .field
+        };
+        let target = invalid_field(r#"{"roles": {"viewer": ["ada"]}}"#);
+        assert_eq!(target.as_deref(), Some("roles.viewer[0]"));
+        let role = invalid_field(r#"{"roles": {"owner": ["user:ada"]}}"#);
         assert_eq!(role.as_deref(), Some("roles.owner"));
     }
 }

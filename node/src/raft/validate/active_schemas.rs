@@ -1,0 +1,92 @@
+//! The schemas that hold in each namespace, compiled. Reads and writes are many and governance changes seldom, so they are
+//! looked up once for each state of governance.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::{iter_lineage, schema_lineage};
+use confman_schema::SchemaSet;
+use confman_store::{NamespaceMap, SnapshotView};
+
+use super::{ValidationError, Validator};
+use crate::auth::access::lineage;
+
+/// Most namespaces whose schemas are kept; then all are forgotten.
+const MAX_CACHED_NAMESPACES: usize = 1_024;
+
+/// What holds in one namespace.
+pub(super) struct ActiveSchemas {
+    pub(super) schema_set: SchemaSet,
+    /// Revision of each namespace that a schema is from.
+    pub(super) revisions: BTreeMap<NamespacePath, u64>,
+    has_deprecations: bool,
+}
+
+/// What was looked up.
+#[derive(Default)]
+pub(super) struct ActiveSchemaCache {
+    as_of: Arc<NamespaceMap>,
+    by_namespace: BTreeMap<NamespacePath, Arc<ActiveSchemas>>,
+}
+
+impl Validator {
+    /// The schemas of `namespace`, which must exist, if they deprecate some key; else none.
+    ///
+    /// # Errors
+    /// A schema cannot be read.
+    pub fn deprecation_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
+        let active = match self.cached_schemas(&self.state.namespaces(), namespace) {
+            Some(cached) => cached,
+            None => self.state.read(|view| self.load_schemas(view, namespace))?,
+        };
+        Ok(if active.has_deprecations {
+            active.schema_set.clone()
+        } else {
+            SchemaSet::default()
+        })
+    }
+
+    /// What holds in `namespace`.
+    pub(super) fn active_schemas(
+        &self,
+        view: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+    ) -> Result<Arc<ActiveSchemas>, ValidationError> {
+        match self.cached_schemas(view.namespaces(), namespace) {
+            Some(cached) => Ok(cached),
+            None => self.load_schemas(view, namespace),
+        }
+    }
+
+    fn cached_schemas(&self, as_of: &Arc<NamespaceMap>, namespace: &NamespacePath) -> Option<Arc<ActiveSchemas>> {
+        let cache = self.active_schemas.read();
+        let is_current = Arc::ptr_eq(&cache.as_of, as_of);
+        is_current.then(|| cache.by_namespace.get(namespace).cloned()).flatten()
+    }
+
+    fn load_schemas(
+        &self,
+        view: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+    ) -> Result<Arc<ActiveSchemas>, ValidationError> {
+        let lineage = lineage(view.namespaces(), namespace);
+        let namespaces: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
+        let schema_set = self.compile_schema_set(view, &namespaces)?;
+        let revisions = namespaces.iter().map(|from| (from.path.clone(), from.revision));
+        let found = Arc::new(ActiveSchemas {
+            revisions: revisions.collect(),
+            has_deprecations: schema_set.has_deprecated_keys(),
+            schema_set,
+        });
+        let mut cache = self.active_schemas.write();
+        if !Arc::ptr_eq(&cache.as_of, view.namespaces()) || cache.by_namespace.len() >= MAX_CACHED_NAMESPACES {
+            *cache = ActiveSchemaCache {
+                as_of: Arc::clone(view.namespaces()),
+                by_namespace: BTreeMap::new(),
+            };
+        }
+        cache.by_namespace.insert(namespace.clone(), Arc::clone(&found));
+        Ok(found)
+    }
+}

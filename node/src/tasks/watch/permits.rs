@@ -1,0 +1,133 @@
+//! How many may watch at once: of all, and of one principal.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman_api::limits::{self, Limit};
+use confman_core::principal::Principal;
+use parking_lot::Mutex;
+
+/// Why nobody more may watch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WatchLimitExceeded {
+    /// The node has as many as it may.
+    Node,
+    /// The principal has.
+    Principal,
+}
+
+/// How many streams and long polls a node allows at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WatchLimits {
+    /// In all.
+    pub total: usize,
+    /// For one principal.
+    pub per_principal: usize,
+}
+
+impl Default for WatchLimits {
+    fn default() -> Self {
+        Self {
+            total: limits::WATCHES.value,
+            per_principal: limits::WATCHES_OF_ONE.value,
+        }
+    }
+}
+
+impl WatchLimits {
+    /// The limit behind a refusal.
+    pub fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
+        let (value, limit) = match exceeded {
+            WatchLimitExceeded::Node => (self.total, limits::WATCHES),
+            WatchLimitExceeded::Principal => (self.per_principal, limits::WATCHES_OF_ONE),
+        };
+        Limit { value, ..limit }
+    }
+}
+
+#[derive(Debug, Default)]
+struct WatchCounts {
+    total: usize,
+    by_principal: BTreeMap<Principal, usize>,
+}
+
+/// The places of a node. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(super) struct WatchPermits(Arc<Mutex<WatchCounts>>);
+
+/// A place, free again when it is dropped.
+#[derive(Debug)]
+pub struct WatchPermit {
+    permits: WatchPermits,
+    principal: Principal,
+}
+
+impl WatchPermits {
+    /// A place for `principal`.
+    pub(super) fn try_acquire(
+        &self,
+        principal: &Principal,
+        limits: WatchLimits,
+    ) -> Result<WatchPermit, WatchLimitExceeded> {
+        let mut counts = self.0.lock();
+        let held = counts.by_principal.get(principal).copied().unwrap_or(0);
+        if held >= limits.per_principal {
+            return Err(WatchLimitExceeded::Principal);
+        }
+        if counts.total >= limits.total {
+            return Err(WatchLimitExceeded::Node);
+        }
+        counts.total += 1;
+        counts.by_principal.insert(principal.clone(), held + 1);
+        Ok(WatchPermit {
+            permits: self.clone(),
+            principal: principal.clone(),
+        })
+    }
+
+    /// How many are taken.
+    pub(super) fn in_use(&self) -> usize {
+        self.0.lock().total
+    }
+}
+
+impl Drop for WatchPermit {
+    fn drop(&mut self) {
+        let mut counts = self.permits.0.lock();
+        counts.total = counts.total.saturating_sub(1);
+        let Some(held) = counts.by_principal.get_mut(&self.principal) else {
+            return;
+        };
+        *held -= 1;
+        if *held == 0 {
+            counts.by_principal.remove(&self.principal);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_principal_cannot_exhaust_watch_permits() {
+        let permits = WatchPermits::default();
+        let take =
+            |number: usize| permits.try_acquire(&Principal::api_key(&format!("key-{number}")), WatchLimits::default());
+        let mut held: Vec<_> = (0..limits::WATCHES_OF_ONE.value)
+            .map(|_| take(0).expect("a place is free"))
+            .collect();
+        assert_eq!(take(0).err(), Some(WatchLimitExceeded::Principal));
+        held.push(take(1).expect("others are not in the way"));
+        let mut number = 2;
+        while let Ok(permit) = take(number) {
+            held.push(permit);
+            number += 1;
+        }
+        assert_eq!(permits.in_use(), limits::WATCHES.value);
+        assert_eq!(take(number).err(), Some(WatchLimitExceeded::Node));
+        held.clear();
+        assert_eq!(permits.in_use(), 0);
+        assert!(take(0).is_ok(), "places that were left are free");
+    }
+}
