@@ -8,13 +8,13 @@ mod config_namespace;
 mod config_set;
 mod confman_cluster;
 mod governance;
+mod key_ring;
 mod keys;
 mod login;
 mod lookup;
 mod metrics;
 mod publish_request;
 mod review;
-mod ring;
 mod server;
 mod signer;
 mod state;
@@ -31,21 +31,22 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::args::AdmissionArgs;
-use crate::runtime::guards::Guards;
+use crate::runtime::guards::AdmissionGuards;
 use crate::telemetry;
 
+pub use crate::compat::in_admission::*;
 pub use certificate::ServingCertificate;
 pub use lookup::Lookup;
 pub use metrics::Metrics;
-pub use review::{Answer, Denied, Review, UserInfo};
+pub use review::{AdmissionResult, AdmissionReview, Denial, UserInfo};
 pub use server::serve;
 pub use signer::Signer;
 pub use state::Admission;
 
 /// How often the stamp keys are compared with what they should be.
-const RENEW_KEYS: Duration = Duration::from_mins(10);
+const KEY_RENEWAL_INTERVAL: Duration = Duration::from_mins(10);
 /// How often certificate and webhook configuration are: while the API server does not trust us, nobody can ask or review.
-const LOOK_AGAIN: Duration = Duration::from_secs(10);
+const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Where the service listens.
 pub struct Listeners {
@@ -67,11 +68,11 @@ pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
         webhook: listen(args.webhook_address).await?,
         observe: listen(args.observe_address).await?,
     };
-    operate(client, args, listeners, stop).await
+    run_with_listeners(client, args, listeners, stop).await
 }
 
 /// Runs the service until `stop`. Ready only once everything that a stamp needs is there.
-pub async fn operate(
+pub async fn run_with_listeners(
     client: Client,
     args: AdmissionArgs,
     listeners: Listeners,
@@ -84,13 +85,13 @@ pub async fn operate(
         .await
         .context("make the stamp keys")?;
     let signer = Arc::new(signer);
-    webhook_configuration::write_ca(&client, &args.webhook_configuration, certificate.ca_pem())
+    webhook_configuration::inject_ca_bundle(&client, &args.webhook_configuration, certificate.ca_pem())
         .await
         .context("write the CA into the webhook configuration")?;
     let metrics = Metrics::default();
-    metrics.end(certificate.end(), signer.end());
-    let guards = Guards::unless(args.unguarded, &args.namespace)?;
-    guards.look(&client).await;
+    metrics.set_expiry(certificate.expires_at(), signer.expires_at());
+    let guards = AdmissionGuards::from_options(args.unguarded, &args.namespace)?;
+    guards.check(&client).await;
     tokio::spawn(guards.clone().watch_in_background(client.clone(), stop.clone()));
     let admission = Admission {
         guards,
@@ -100,39 +101,43 @@ pub async fn operate(
     };
     tracing::info!(key_id = signer.current_key_id(), "admission serves");
     // Probes are answered until the last review is.
-    let ended = CancellationToken::new();
-    let _ends = ended.clone().drop_guard();
-    tokio::spawn(telemetry::server::serve_until_left(
+    let finished = CancellationToken::new();
+    let _finish_guard = finished.clone().drop_guard();
+    tokio::spawn(telemetry::server::serve_with_drain(
         listeners.observe,
         metrics.exposition.clone(),
         stop.clone(),
-        ended,
+        finished,
     ));
-    tokio::spawn(login::clean_up(client.clone(), stop.clone()));
-    let kept = (certificate.clone(), signer);
-    tokio::spawn(upkeep(client, args, kept, metrics, stop.clone()));
+    tokio::spawn(login::run_cleanup(client.clone(), stop.clone()));
+    let credentials = (certificate.clone(), signer);
+    tokio::spawn(renew_credentials(client, args, credentials, metrics, stop.clone()));
     serve(listeners.webhook, certificate, admission, stop).await;
     Ok(())
 }
 
 /// Keeps certificate, keys and webhook configuration as they should be.
-async fn upkeep(
+async fn renew_credentials(
     client: Client,
     args: AdmissionArgs,
     (certificate, signer): (ServingCertificate, Arc<Signer>),
     metrics: Metrics,
     stop: CancellationToken,
 ) {
-    let mut last = Instant::now();
-    while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
+    let mut last_key_renewal = Instant::now();
+    while stop
+        .run_until_cancelled(tokio::time::sleep(CERTIFICATE_CHECK_INTERVAL))
+        .await
+        .is_some()
+    {
         let mut results = vec![certificate.renew(&client, &args).await];
-        if last.elapsed() >= RENEW_KEYS {
-            last = Instant::now();
+        if last_key_renewal.elapsed() >= KEY_RENEWAL_INTERVAL {
+            last_key_renewal = Instant::now();
             results.push(signer.renew(&client, &args.namespace).await);
         }
-        metrics.end(certificate.end(), signer.end());
+        metrics.set_expiry(certificate.expires_at(), signer.expires_at());
         for error in results.into_iter().filter_map(Result::err) {
-            metrics.upkeep_failed();
+            metrics.record_renewal_failure();
             tracing::error!(
                 error = format!("{error:#}"),
                 "reconciling the admission service failed; retrying"

@@ -10,9 +10,9 @@ use rcgen::{
 };
 
 /// A CA lives for ten years: it is made again only with a new cluster.
-const CA_LIFE: Duration = Duration::from_hours(24 * 3650);
+const CA_TTL: Duration = Duration::from_hours(24 * 3650);
 /// Clocks may differ by so much.
-const SKEW: Duration = Duration::from_hours(1);
+const MAX_CLOCK_SKEW: Duration = Duration::from_hours(1);
 
 /// Why a certificate could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -66,12 +66,12 @@ impl Authority {
     }
 
     /// A certificate for `hosts` (names or addresses), and for a holder named by `uri`, that ends after `life`.
-    pub fn leaf(
+    pub fn issue_leaf(
         &self,
         name: &str,
         hosts: &[String],
         uri: Option<&str>,
-        life: Duration,
+        ttl: Duration,
     ) -> Result<Leaf, CertificateError> {
         let mut params = CertificateParams::new(hosts)?;
         params.distinguished_name.push(DnType::CommonName, name);
@@ -81,7 +81,7 @@ impl Authority {
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.use_authority_key_identifier_extension = true;
-        set_validity(&mut params, life);
+        set_validity(&mut params, ttl);
         let key = KeyPair::generate()?;
         Ok(Leaf {
             certificate_pem: params.signed_by(&key, &self.issuer)?.pem(),
@@ -95,19 +95,19 @@ fn authority_params(name: &str) -> Result<CertificateParams, CertificateError> {
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    set_validity(&mut params, CA_LIFE);
+    set_validity(&mut params, CA_TTL);
     Ok(params)
 }
 
-fn set_validity(params: &mut CertificateParams, life: Duration) {
-    let at = |time: Timestamp| {
+fn set_validity(params: &mut CertificateParams, ttl: Duration) {
+    let to_datetime = |time: Timestamp| {
         let date = time.to_zoned(TimeZone::UTC).date();
         let (month, day) = (date.month().unsigned_abs(), date.day().unsigned_abs());
         let second = time.as_second().rem_euclid(24 * 3600).unsigned_abs();
         rcgen::date_time_ymd(i32::from(date.year()), month, day) + Duration::from_secs(second)
     };
-    params.not_before = at(Timestamp::now() - SKEW);
-    params.not_after = at(Timestamp::now() + life);
+    params.not_before = to_datetime(Timestamp::now() - MAX_CLOCK_SKEW);
+    params.not_after = to_datetime(Timestamp::now() + ttl);
 }
 
 #[cfg(test)]
@@ -115,14 +115,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_loaded_authority_signs_like_the_one_that_was_made() {
+    fn loaded_ca_matches_original_and_issues_leaves() {
         let made = Authority::new("confman demo").expect("made");
         let loaded = Authority::load("confman demo", made.certificate_pem().to_owned(), &made.key_pem());
         let loaded = loaded.expect("loaded");
         assert_eq!(made.certificate_pem(), loaded.certificate_pem());
         assert_eq!(made.key_pem(), loaded.key_pem());
         let hosts = ["demo-0.demo-peers.apps.svc".to_owned(), "127.0.0.1".to_owned()];
-        let leaf = loaded.leaf("node", &hosts, Some("spiffe://confman.io/1/node"), SKEW);
+        let leaf = loaded.issue_leaf("node", &hosts, Some("spiffe://confman.io/1/node"), MAX_CLOCK_SKEW);
         assert!(leaf.expect("signed").certificate_pem.contains("BEGIN CERTIFICATE"));
     }
 }

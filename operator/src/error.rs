@@ -1,5 +1,6 @@
 //! Errors of a reconcile.
 
+pub use crate::compat::in_error::*;
 use confman_api::causes;
 use confman_api::client::{BuildError, ClientError};
 
@@ -24,7 +25,7 @@ pub enum Error {
     },
     /// There is no way to reach the nodes.
     #[error("reach the nodes")]
-    Courier(#[from] CourierError),
+    Courier(#[from] NodeClientError),
     /// A stamp cannot be signed for now.
     #[error("{message}")]
     Unsigned {
@@ -64,9 +65,9 @@ impl Error {
     /// Whether it says nothing about the object, but of the API server or admission at the moment.
     pub fn is_outage(&self) -> bool {
         match self {
-            Self::Kubernetes { doing: _, source } | Self::Courier(CourierError::Read(source)) => is_outage(source),
+            Self::Kubernetes { doing: _, source } | Self::Courier(NodeClientError::Read(source)) => is_outage(source),
             Self::Unsigned { .. } => true,
-            Self::Courier(CourierError::Missing(_) | CourierError::Build(_))
+            Self::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_))
             | Self::Node { .. }
             | Self::Certificate(_)
             | Self::DamagedSecret { .. }
@@ -86,8 +87,8 @@ impl Error {
 
 /// Whether the API server could not be reached or had no time, or somebody else was quicker: asking again brings another answer.
 pub fn is_outage(error: &kube::Error) -> bool {
-    if let kube::Error::Api(answer) = error {
-        matches!(answer.code, 409 | 429 | 500..)
+    if let kube::Error::Api(status) = error {
+        matches!(status.code, 409 | 429 | 500..)
     } else {
         !matches!(error, kube::Error::SerdeError(_))
     }
@@ -95,33 +96,33 @@ pub fn is_outage(error: &kube::Error) -> bool {
 
 /// Whether RBAC said no.
 pub fn is_forbidden(error: &kube::Error) -> bool {
-    matches!(error, kube::Error::Api(answer) if answer.code == 403)
+    matches!(error, kube::Error::Api(status) if status.code == 403)
 }
 
 /// An error with its causes, as one line; of an answer of the API server only what it said.
 pub fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
     let text = causes::with_causes(error);
     let mut causes = std::iter::successors(Some(error), |error| error.source());
-    match causes.find_map(answer_of_kubernetes) {
+    match causes.find_map(api_error_message) {
         // The error's own text says it twice, and how it is represented.
-        Some((error, said)) => text.replace(&error.to_string(), said),
+        Some((error, message)) => text.replace(&error.to_string(), message),
         None => text,
     }
 }
 
 /// An answer of the API server among errors, and what it says.
-fn answer_of_kubernetes<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<(&'a kube::Error, &'a str)> {
+fn api_error_message<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<(&'a kube::Error, &'a str)> {
     let boxed = error.downcast_ref::<Box<kube::Error>>().map(AsRef::as_ref);
     let error = error.downcast_ref().or(boxed)?;
-    let kube::Error::Api(answer) = error else {
+    let kube::Error::Api(status) = error else {
         return None;
     };
-    Some((error, answer.message.as_str())).filter(|(_, said)| !said.is_empty())
+    Some((error, status.message.as_str())).filter(|(_, message)| !message.is_empty())
 }
 
 /// Why there is no courier for a cluster.
 #[derive(Debug, thiserror::Error)]
-pub enum CourierError {
+pub enum NodeClientError {
     /// The Secret cannot be read.
     #[error("read the Secret with the operator's client certificate")]
     Read(#[source] Box<kube::Error>),

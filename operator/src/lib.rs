@@ -5,6 +5,8 @@
 pub mod admission;
 pub mod certificates;
 pub mod cli;
+#[doc(hidden)]
+#[rustfmt::skip]
 mod compat;
 pub mod controllers;
 pub mod error;
@@ -19,5 +21,6 @@ pub mod tasks;
 pub mod telemetry;
 pub mod uid_map;
 
+pub use self::compat::in_root::*;
 #[doc(hidden)]
 pub use compat::*;

@@ -1,31 +1,32 @@
 //! Names of the objects of a cluster, and the field manager that writes them.
 
+pub use crate::compat::in_names::*;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
 /// Bytes of a UID.
-const UID_BYTES: usize = 36;
+const UID_LEN: usize = 36;
 /// How the names of the `ConfigMap`s of a cluster end: nodes believe what is in them.
-const SERVER_CA: &str = "-server-ca";
-const SERVICE_ACCOUNTS: &str = "-service-accounts";
+const SERVER_CA_SUFFIX: &str = "-server-ca";
+const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 
 /// Owner of every field that the operator writes.
 pub const FIELD_MANAGER: &str = "confman-operator";
 
 /// Whether a `ConfigMap` of this name may be one of a cluster, made already or not.
-pub fn is_config_map_of_a_cluster(name: &str) -> bool {
-    name.ends_with(SERVER_CA) || name.ends_with(SERVICE_ACCOUNTS)
+pub fn is_reserved_config_map_name(name: &str) -> bool {
+    name.ends_with(SERVER_CA_SUFFIX) || name.ends_with(SERVICE_ACCOUNTS_SUFFIX)
 }
 
 /// Id of `cluster` in its log: the UID of its first object, and after each recovery a number behind it.
 pub fn cluster_id(cluster: &ConfmanCluster) -> String {
-    let first = first_uid(cluster);
+    let original = original_uid(cluster);
     let recorded = cluster.status.as_ref().and_then(|status| status.cluster_id.clone());
     let adopted = cluster.spec.adopt_cluster_id.clone();
     recorded
-        .filter(|id| number(id, &first).is_some())
+        .filter(|id| incarnation(id, &original).is_some())
         .or(adopted)
-        .unwrap_or(first)
+        .unwrap_or(original)
 }
 
 /// Whether the status of `cluster` records that it was bootstrapped.
@@ -34,14 +35,14 @@ pub(super) fn has_recorded_id(cluster: &ConfmanCluster) -> bool {
 }
 
 /// UID of the first object of `cluster`: of another one that is gone where this one has adopted what it left.
-pub(super) fn first_uid(cluster: &ConfmanCluster) -> String {
+pub(super) fn original_uid(cluster: &ConfmanCluster) -> String {
     let adopted = cluster.spec.adopt_cluster_id.as_deref();
-    let first = adopted.map(|id| id.get(..UID_BYTES).unwrap_or(id).to_owned());
+    let first = adopted.map(|id| id.get(..UID_LEN).unwrap_or(id).to_owned());
     first.or_else(|| cluster.uid()).unwrap_or_default()
 }
 
 /// Which of the clusters that began with the object of this UID is the one with this `id`; none if it is another's.
-pub(super) fn number(id: &str, uid: &str) -> Option<u32> {
+pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
     match id.strip_prefix(uid)? {
         "" => Some(1),
         rest => rest.strip_prefix('-')?.parse().ok(),
@@ -49,22 +50,22 @@ pub(super) fn number(id: &str, uid: &str) -> Option<u32> {
 }
 
 /// Id of the cluster that is made of what the one with this `id` has left.
-pub(super) fn next_id(id: &str, uid: &str) -> String {
-    format!("{uid}-{}", number(id, uid).unwrap_or(1) + 1)
+pub(super) fn next_cluster_id(id: &str, uid: &str) -> String {
+    format!("{uid}-{}", incarnation(id, uid).unwrap_or(1) + 1)
 }
 
 /// The names of one cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Names {
+pub struct ClusterNames {
     /// Kubernetes namespace.
     pub namespace: String,
     /// The object, its client Service, StatefulSet, ServiceAccount and PodDisruptionBudget.
     pub cluster: String,
 }
 
-impl Names {
+impl ClusterNames {
     /// The names of `cluster`.
-    pub fn of(cluster: &ConfmanCluster) -> Self {
+    pub fn for_cluster(cluster: &ConfmanCluster) -> Self {
         Self {
             namespace: cluster.namespace().unwrap_or_default(),
             cluster: cluster.name_any(),
@@ -114,7 +115,7 @@ impl Names {
     }
 
     /// Secret with the courier's certificate. It outlives the object.
-    pub fn courier_secret(&self) -> String {
+    pub fn operator_client_secret(&self) -> String {
         format!("{}-courier", self.cluster)
     }
 
@@ -130,12 +131,12 @@ impl Names {
 
     /// `ConfigMap` with the CA that clients verify nodes with.
     pub fn server_ca(&self) -> String {
-        format!("{}{SERVER_CA}", self.cluster)
+        format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
 
     /// `ConfigMap` with the issuer of the tokens that service accounts log in with.
     pub fn service_accounts(&self) -> String {
-        format!("{}{SERVICE_ACCOUNTS}", self.cluster)
+        format!("{}{SERVICE_ACCOUNTS_SUFFIX}", self.cluster)
     }
 
     /// Secret with the API keys, where the spec names none.
@@ -167,45 +168,45 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_that_was_adopted_keeps_its_id_and_goes_on_from_it() {
-        let gone = "3a5e2a0e-6a0e-4a59-9c53-000000000012";
+    fn adopted_cluster_keeps_its_id_across_recoveries() {
+        let old_uid = "3a5e2a0e-6a0e-4a59-9c53-000000000012";
         let cluster = |adopted: Option<&str>, recorded: Option<&str>| -> ConfmanCluster {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
                 "metadata": {"name": "demo", "uid": "new"}, "status": {"clusterId": recorded},
                 "spec": {"image": "confman-node:1", "rootAdmins": ["user:platform"], "adoptClusterId": adopted}});
             serde_json::from_value(object).expect("a cluster")
         };
-        let second = format!("{gone}-2");
+        let second = format!("{old_uid}-2");
         for (adopted, recorded, id, first) in [
             (None, None, "new", "new"),
             (None, Some("new-2"), "new-2", "new"),
-            (None, Some(gone), "new", "new"),
-            (Some(gone), None, gone, gone),
-            (Some(&second), None, &second, gone),
-            (Some(gone), Some(&second), &second, gone),
+            (None, Some(old_uid), "new", "new"),
+            (Some(old_uid), None, old_uid, old_uid),
+            (Some(&second), None, &second, old_uid),
+            (Some(old_uid), Some(&second), &second, old_uid),
         ] {
             let cluster = cluster(adopted, recorded);
             assert_eq!(
-                (cluster_id(&cluster).as_str(), first_uid(&cluster).as_str()),
+                (cluster_id(&cluster).as_str(), original_uid(&cluster).as_str()),
                 (id, first)
             );
         }
     }
 
     #[test]
-    fn each_recovery_gives_the_cluster_its_next_id() {
+    fn each_recovery_increments_cluster_id() {
         let uid = "3a5e2a0e-6a0e-4a59-9c53-d2b7b3a0c001";
-        let second = next_id(uid, uid);
+        let second = next_cluster_id(uid, uid);
         assert_eq!(second, format!("{uid}-2"));
-        assert_eq!(next_id(&second, uid), format!("{uid}-3"));
-        assert_eq!((number(uid, uid), number(&second, uid)), (Some(1), Some(2)));
+        assert_eq!(next_cluster_id(&second, uid), format!("{uid}-3"));
+        assert_eq!((incarnation(uid, uid), incarnation(&second, uid)), (Some(1), Some(2)));
         for other in [
             "",
             "other",
             "3a5e2a0e-6a0e-4a59-9c53-d2b7b3a0c0012",
             &format!("{uid}-x"),
         ] {
-            assert_eq!(number(other, uid), None, "{other}");
+            assert_eq!(incarnation(other, uid), None, "{other}");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Calls to the nodes of a cluster.
 
-pub mod answers;
-pub mod courier;
-pub mod verdict;
+pub mod clients;
+pub mod command_result;
+pub mod result_cache;
+pub use crate::compat::in_node_client::*;

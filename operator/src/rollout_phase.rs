@@ -2,7 +2,7 @@
 
 use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus};
 
-pub(crate) use crate::telemetry::metrics::Phase;
+pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
 /// Whether `stage` has passed with the content of `rollout`.
 pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
@@ -10,7 +10,7 @@ pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
 }
 
 /// Log index up to which every change has finished its rollout. Release 0.2 had no bake, and recorded it by stage only.
-pub(crate) fn good_revision(rollout: &RolloutStatus) -> i64 {
+pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
     let passed = rollout.stages.iter().map(|stage| stage.delivered_revision).min();
     let good = rollout.last_good.as_ref().map(|good| good.revision);
     good.or(passed).unwrap_or(rollout.revision)
@@ -26,19 +26,22 @@ pub(crate) fn is_baking(rollout: &RolloutStatus) -> bool {
 }
 
 /// The stages that have the content of `rollout`.
-fn reached(rollout: &RolloutStatus) -> impl Iterator<Item = &StageStatus> {
+fn reached_stages(rollout: &RolloutStatus) -> impl Iterator<Item = &StageStatus> {
     rollout.stages.iter().filter(|stage| stage.digest == rollout.digest)
 }
 
 /// `Deployment shop (1/2)`, and the workload's message.
-pub(crate) fn describe(workload: &WorkloadStatus) -> String {
+pub(crate) fn describe_workload(workload: &WorkloadStatus) -> String {
     let why = workload.message.as_ref().map(|why| format!(": {why}"));
     let (kind, name, updated, desired) = (workload.kind, &workload.name, workload.updated, workload.desired);
     format!("{kind:?} {name} ({updated}/{desired}){}", why.unwrap_or_default())
 }
 
-fn in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl Iterator<Item = String> {
-    workloads.iter().filter(move |it| it.state == state).map(describe)
+fn describe_in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl Iterator<Item = String> {
+    workloads
+        .iter()
+        .filter(move |it| it.state == state)
+        .map(describe_workload)
 }
 
 /// Why `rollout` has failed. Pods can also fail with the last good content, which is no stage's failure.
@@ -51,7 +54,7 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
     if !failures.is_empty() {
         return failures;
     }
-    let failed = reached(rollout).flat_map(|stage| in_state(&stage.workloads, DeliveryState::Failed));
+    let failed = reached_stages(rollout).flat_map(|stage| describe_in_state(&stage.workloads, DeliveryState::Failed));
     failed
         .map(|why| format!("the last good values fail too: {why}"))
         .collect()
@@ -61,48 +64,53 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
 pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     let of_stage = |stage: &StageStatus| {
         let check = stage.blocked.as_ref().map(|why| format!("stage {}: {why}", stage.name));
-        in_state(&stage.workloads, DeliveryState::Waiting)
+        describe_in_state(&stage.workloads, DeliveryState::Waiting)
             .chain(check)
             .collect::<Vec<_>>()
     };
-    reached(rollout).flat_map(of_stage).collect()
+    reached_stages(rollout).flat_map(of_stage).collect()
 }
 
 /// The workloads and checks that block `watch`.
 pub(crate) fn watch_blockers(watch: &WatchProgress) -> Vec<String> {
     let check = watch.blocked.as_ref().map(|why| format!("watch: {why}"));
-    in_state(&watch.workloads, DeliveryState::Waiting)
+    describe_in_state(&watch.workloads, DeliveryState::Waiting)
         .chain(check)
         .collect()
 }
 
-pub(crate) fn phase(rollout: &RolloutStatus) -> Phase {
+pub(crate) fn phase(rollout: &RolloutStatus) -> RolloutPhase {
     if !rollout_failures(rollout).is_empty() {
-        Phase::Failed
+        RolloutPhase::Failed
     } else if !rollout_blockers(rollout).is_empty() {
-        Phase::Blocked
+        RolloutPhase::Blocked
     } else if is_baking(rollout) || !rollout.stages.iter().all(|stage| has_passed(rollout, stage)) {
-        Phase::Running
+        RolloutPhase::Running
     } else {
-        Phase::Complete
+        RolloutPhase::Complete
     }
 }
 
-fn watch_phase(watch: &WatchProgress) -> Phase {
+fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
     if watch.failure.is_some() {
-        Phase::Failed
+        RolloutPhase::Failed
     } else if !watch_blockers(watch).is_empty() {
-        Phase::Blocked
+        RolloutPhase::Blocked
     } else if watch.delivered_revision < watch.revision {
-        Phase::Running
+        RolloutPhase::Running
     } else {
-        Phase::Complete
+        RolloutPhase::Complete
     }
 }
 
 /// The worst phase in `status`; none without rollouts or a watch.
-pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<Phase> {
-    let unwritable = |rollout: &RolloutStatus| rollout.blocked.as_ref().map_or(Phase::Complete, |_| Phase::Blocked);
+pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
+    let unwritable = |rollout: &RolloutStatus| {
+        rollout
+            .blocked
+            .as_ref()
+            .map_or(RolloutPhase::Complete, |_| RolloutPhase::Blocked)
+    };
     let rollouts = status.rollouts.iter().map(|it| phase(it).max(unwritable(it)));
     rollouts.chain(status.watch_progress.iter().map(watch_phase)).max()
 }

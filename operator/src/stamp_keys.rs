@@ -1,5 +1,6 @@
 //! Where the stamp keys are: a Secret that only admission reads, and a ConfigMap with the public halves.
 
+pub use crate::compat::in_stamp_keys::*;
 use confman_api::ids::ClusterId;
 use confman_api::internal::StampKey;
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
@@ -38,76 +39,76 @@ pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, S
     let missing = || StampKeysError::Missing {
         namespace: namespace.to_owned(),
     };
-    let keys: Vec<StampKey> = list(read(client, namespace).await?.as_ref(), PUBLIC_ENTRY)?;
+    let keys: Vec<StampKey> = parse_list(read_config_map(client, namespace).await?.as_ref(), PUBLIC_ENTRY)?;
     keys.into_iter().next().ok_or_else(missing)
 }
 
 /// The keys that the cluster `id` should learn: it does not know them yet, and knows the keys that vouch for them.
-pub async fn to_learn(
+pub async fn keys_to_register(
     client: &Client,
     namespace: &str,
     id: &ClusterId,
     known: &[StampKey],
 ) -> Result<Vec<Signed<StampKeyStatement>>, StampKeysError> {
-    Ok(updates(client, namespace, id, known).await?.to_learn)
+    Ok(pending_updates(client, namespace, id, known).await?.to_register)
 }
 
 /// What a cluster should be told about stamp keys.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Updates {
-    pub(crate) to_learn: Vec<Signed<StampKeyStatement>>,
+pub(crate) struct StampKeyUpdates {
+    pub(crate) to_register: Vec<Signed<StampKeyStatement>>,
     pub(crate) to_retire: Vec<Signed<KeyRetirementStatement>>,
 }
 
 /// The updates for the cluster `id`, which has the keys `known`.
-pub(crate) async fn updates(
+pub(crate) async fn pending_updates(
     client: &Client,
     namespace: &str,
     id: &ClusterId,
     known: &[StampKey],
-) -> Result<Updates, StampKeysError> {
-    let map = read(client, namespace).await?;
-    let mut vouchers: Vec<Signed<StampKeyStatement>> = list(map.as_ref(), VOUCHERS_ENTRY)?;
+) -> Result<StampKeyUpdates, StampKeysError> {
+    let map = read_config_map(client, namespace).await?;
+    let mut vouchers: Vec<Signed<StampKeyStatement>> = parse_list(map.as_ref(), VOUCHERS_ENTRY)?;
     vouchers.retain(|voucher| voucher.statement.cluster_id == *id);
-    let mut to_retire: Vec<Signed<KeyRetirementStatement>> = list(map.as_ref(), RETIREMENTS_ENTRY)?;
+    let mut to_retire: Vec<Signed<KeyRetirementStatement>> = parse_list(map.as_ref(), RETIREMENTS_ENTRY)?;
     to_retire.retain(|order| {
         let KeyRetirementStatement { cluster_id, key_id } = &order.statement;
         cluster_id == id && is_valid(known, key_id) && is_valid(known, &order.key_id)
     });
-    let to_learn = learnable(vouchers, known);
-    Ok(Updates { to_learn, to_retire })
+    let to_register = registrable_vouchers(vouchers, known);
+    Ok(StampKeyUpdates { to_register, to_retire })
 }
 
 /// Those of `vouchers` that teach a cluster with the keys `known` a new one, when registered in this order.
-pub(crate) fn learnable(
+pub(crate) fn registrable_vouchers(
     mut vouchers: Vec<Signed<StampKeyStatement>>,
     known: &[StampKey],
 ) -> Vec<Signed<StampKeyStatement>> {
     let mut known = known.to_vec();
     vouchers.retain(|voucher| {
         let new = &voucher.statement.key;
-        let teaches = is_valid(&known, &voucher.key_id) && known.iter().all(|key| key.key_id != new.key_id);
-        known.extend(teaches.then(|| new.clone()));
-        teaches
+        let adds_key = is_valid(&known, &voucher.key_id) && known.iter().all(|key| key.key_id != new.key_id);
+        known.extend(adds_key.then(|| new.clone()));
+        adds_key
     });
     vouchers
 }
 
 /// Whether `key` has expired or was retired.
-pub(crate) fn has_ended(key: &StampKey) -> bool {
+pub(crate) fn is_expired(key: &StampKey) -> bool {
     key.not_after.as_millis() < jiff::Timestamp::now().as_millisecond()
 }
 
 fn is_valid(known: &[StampKey], key_id: &str) -> bool {
-    known.iter().any(|key| key.key_id == key_id && !has_ended(key))
+    known.iter().any(|key| key.key_id == key_id && !is_expired(key))
 }
 
-async fn read(client: &Client, namespace: &str) -> Result<Option<ConfigMap>, StampKeysError> {
+async fn read_config_map(client: &Client, namespace: &str) -> Result<Option<ConfigMap>, StampKeysError> {
     let api = Api::<ConfigMap>::namespaced(client.clone(), namespace);
     api.get_opt(NAME).await.map_err(StampKeysError::Read)
 }
 
-fn list<T: DeserializeOwned>(map: Option<&ConfigMap>, entry: &str) -> Result<Vec<T>, StampKeysError> {
+fn parse_list<T: DeserializeOwned>(map: Option<&ConfigMap>, entry: &str) -> Result<Vec<T>, StampKeysError> {
     let text = map.and_then(|map| map.data.as_ref()?.get(entry));
     let parsed = text.map(|text| serde_json::from_str(text)).transpose();
     Ok(parsed.map_err(StampKeysError::Damaged)?.unwrap_or_default())

@@ -22,18 +22,18 @@ impl<T> Default for UidMap<T> {
 
 impl<T> UidMap<T> {
     /// Works with all that is remembered, while nobody else does.
-    pub fn with<R>(&self, work: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
-        work(&mut self.0.lock())
+    pub fn with<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
+        action(&mut self.0.lock())
     }
 
     /// What `look` says of the object `uid`; none where nothing is remembered.
-    pub fn of<R>(&self, uid: &str, look: impl FnOnce(&T) -> R) -> Option<R> {
-        self.with(|all| all.get(uid).map(look))
+    pub fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
+        self.with(|all| all.get(uid).map(read))
     }
 
     /// Remembers `what` of the object `uid`, and gives what was remembered before.
-    pub fn set(&self, uid: &str, what: T) -> Option<T> {
-        self.with(|all| all.insert(uid.to_owned(), what))
+    pub fn set(&self, uid: &str, value: T) -> Option<T> {
+        self.with(|all| all.insert(uid.to_owned(), value))
     }
 
     /// Changes what is remembered of the object `uid`, beginning with nothing.
@@ -51,7 +51,7 @@ pub trait Forget {
     fn forget(&self, uid: &str);
 
     /// Forgets every object but those that are `there`.
-    fn keep(&self, there: &HashSet<String>);
+    fn keep(&self, live_uids: &HashSet<String>);
 }
 
 impl<T> Forget for UidMap<T> {
@@ -59,7 +59,7 @@ impl<T> Forget for UidMap<T> {
         self.with(|all| all.remove(uid));
     }
 
-    fn keep(&self, there: &HashSet<String>) {
-        self.with(|all| all.retain(|uid, _| there.contains(uid)));
+    fn keep(&self, live_uids: &HashSet<String>) {
+        self.with(|all| all.retain(|uid, _| live_uids.contains(uid)));
     }
 }

@@ -40,7 +40,7 @@ impl Difference {
     /// All of it, if it can be had.
     pub(crate) async fn of(connection: &Connection, object: &PublishRequest) -> Self {
         let shown = Self::in_status(object);
-        if is_final(object) || !(changes::is_cut(&shown.text) || inheritance::is_cut(&shown.effective)) {
+        if is_final(object) || !(changes::is_truncated(&shown.text) || inheritance::is_truncated(&shown.effective)) {
             return shown;
         }
         match whole(connection, object).await {
@@ -63,7 +63,7 @@ impl Difference {
                 } else {
                     String::new()
                 };
-                heading + &changes::whole(None, change.value.as_ref())
+                heading + &changes::render_between(None, change.value.as_ref())
             };
             Some(spec.changes().map(of_key).collect::<String>())
         };
@@ -116,7 +116,7 @@ async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Diffe
         version => Some(published(connection, &namespace, &spec.key, version).await?),
     };
     Ok(Difference {
-        text: changes::whole(before.as_ref(), spec.value.as_ref()),
+        text: changes::render_between(before.as_ref(), spec.value.as_ref()),
         effective: Vec::new(),
         missing: None,
     })
@@ -144,10 +144,10 @@ async fn whole_from_nodes(
     let found = on_nodes(connection, object, namespace).await?;
     let said = object.status.as_ref().and_then(|status| status.digest.clone());
     let found = found.filter(|found| Some(found.digest.to_string()) == said);
-    let effective = found.as_ref().map(inheritance::lines).unwrap_or_default();
+    let effective = found.as_ref().map(inheritance::effective_lines).unwrap_or_default();
     match found.and_then(|found| found.review?.diff) {
         Some(diff) if !diff.truncated => Ok(Difference {
-            text: changes::all(&diff),
+            text: changes::render_full(&diff),
             effective,
             missing: None,
         }),
@@ -214,7 +214,7 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Differe
         .filter(|spec| !spec.is_set())
         .and_then(|spec| spec.value);
     let value_type = value.map(|value| value.value_type().to_string());
-    let terms = translate::terms::in_force(object)
+    let terms = translate::terms::effective(object)
         .ok()
         .and_then(translate::terms::describe);
     let undo = undone(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?)));

@@ -7,7 +7,7 @@ use confman_crds::{
     ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PendingGovernance, RefusedReview, Review,
 };
 use confman_translate::inheritance;
-use confman_translate::pending::is_cut;
+use confman_translate::pending::is_truncated;
 use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -234,7 +234,7 @@ impl Change {
                 loosens: pending.loosens.clone(),
                 unasked: failure.message.lines().next().map(str::to_owned),
                 // They know every request that waits: what the status says is of something else.
-                is_cut: is_cut(pending) || failure.kind == Kind::NotFound,
+                is_cut: is_truncated(pending) || failure.kind == Kind::NotFound,
                 ..Self::default()
             }),
         }
@@ -264,7 +264,7 @@ impl Change {
         Ok(Self {
             loosens: loosened.unwrap_or_default(),
             difference: difference.map(unified).unwrap_or_default(),
-            effective: inheritance::lines(found),
+            effective: inheritance::effective_lines(found),
             reason: reason.unwrap_or_default().to_owned(),
             approvals: approvals.unwrap_or_default(),
             held: held.map(|held| held.message.clone()).unwrap_or_default(),

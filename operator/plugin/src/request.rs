@@ -45,7 +45,7 @@ pub(crate) fn state(object: &PublishRequest) -> &str {
     state.unwrap_or("Submitted")
 }
 
-/// The state in its colour; `Outdated` for an open request that can no longer be published.
+/// The state in its colour; `WrongCa` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated).is_some();
     let state = if is_outdated { "Outdated" } else { state(object) };
@@ -150,7 +150,7 @@ pub(crate) fn is_undoable(object: &PublishRequest) -> bool {
 /// `undone by user:bob at …: why`.
 pub(crate) fn undone(status: &PublishRequestStatus) -> Option<String> {
     let undone = status.undone.as_ref()?;
-    Some(translate::terms::undone(
+    Some(translate::terms::describe_undo(
         &undone.by,
         &undone.time,
         undone.comment.as_deref(),
@@ -226,7 +226,7 @@ pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Res
     if changes.iter().any(|change| change.to_version.is_some()) {
         return Ok(Checked::Elsewhere);
     }
-    let terms = translate::terms::in_force(object).map_err(|error| alarm(error.to_string()))?;
+    let terms = translate::terms::effective(object).map_err(|error| alarm(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
         content_digest(&Content {
             cluster_id: &cluster_id,

@@ -1,11 +1,11 @@
 //! Text that others wrote, and numbers, as a terminal may show them.
 
-use confman_translate::text::printable;
+use confman_translate::text::escape_unprintable;
 use jiff::Timestamp;
 
 /// `text` without anything that a terminal would obey instead of show, or that nobody sees: others wrote it.
 pub(crate) fn plain(text: &str) -> String {
-    let lines: Vec<_> = text.split('\n').map(printable).collect();
+    let lines: Vec<_> = text.split('\n').map(escape_unprintable).collect();
     lines.join("\n")
 }
 

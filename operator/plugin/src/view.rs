@@ -91,7 +91,7 @@ impl View {
         // Only a hint, so a caller who may not list them goes on.
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
-            let listed = config_set::desired(&set.spec).unwrap_or_default();
+            let listed = config_set::desired_values(&set.spec).unwrap_or_default();
             if let Some(key) = changes.keys().find(|key| listed.contains_key(*key)) {
                 let name = set.name_any();
                 tell(&format!(

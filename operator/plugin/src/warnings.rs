@@ -2,7 +2,7 @@
 
 use confman_api::warning::Warning;
 use confman_crds::PublishRequest;
-use confman_translate::text::printable;
+use confman_translate::text::escape_unprintable;
 
 use crate::output::tell;
 use crate::table::WAITING;
@@ -19,7 +19,7 @@ pub(crate) fn of_answer(warnings: &[Warning]) -> Vec<String> {
 }
 
 fn line(key: &str, message: &str) -> String {
-    printable(&format!("warning: {key}: {message}"))
+    escape_unprintable(&format!("warning: {key}: {message}"))
 }
 
 /// `lines` in colour, for standard output.

@@ -23,26 +23,26 @@ use super::webhook_configuration;
 use crate::certificates::Authority;
 use crate::secret;
 
-const NAME: &str = "confman-admission-tls";
-const CA: &str = "ca.crt";
-const CERTIFICATE: &str = "tls.crt";
-const KEY: &str = "tls.key";
-const RENEW_AT: &str = "renew-at";
+const SECRET_NAME: &str = "confman-admission-tls";
+const CA_ENTRY: &str = "ca.crt";
+const CERTIFICATE_ENTRY: &str = "tls.crt";
+const KEY_ENTRY: &str = "tls.key";
+const RENEW_AT_ENTRY: &str = "renew-at";
 /// The leaf lives for a year; it is made again while a third of that is left.
-const LIFE: Duration = Duration::from_hours(24 * 365);
-const LEFT: Duration = Duration::from_hours(24 * 125);
+const CERTIFICATE_TTL: Duration = Duration::from_hours(24 * 365);
+const RENEW_BEFORE_EXPIRY: Duration = Duration::from_hours(24 * 125);
 /// Time in which the API server hears of a new CA, before a certificate of it is shown.
-const HEARD: Duration = Duration::from_secs(5);
+const CA_PROPAGATION_DELAY: Duration = Duration::from_secs(5);
 
 /// What the service shows in the handshake. Cheap to clone; a renewed one is shown from then on.
 #[derive(Clone)]
 pub struct ServingCertificate {
-    current: Arc<RwLock<Current>>,
+    current: Arc<RwLock<LoadedCertificate>>,
 }
 
-struct Current {
+struct LoadedCertificate {
     ca_pem: String,
-    end: Timestamp,
+    expires_at: Timestamp,
     acceptor: TlsAcceptor,
     has_client_ca: bool,
 }
@@ -51,17 +51,17 @@ impl ServingCertificate {
     /// The certificate in the Secret; makes it when there is none, or when it is due.
     pub async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
         Ok(Self {
-            current: Arc::new(RwLock::new(Current::ensure(client, args).await?)),
+            current: Arc::new(RwLock::new(LoadedCertificate::ensure(client, args).await?)),
         })
     }
 
     /// Makes it again if it is due, and reads the CA of callers again. What the Secret holds is shown once the API server trusts it, and it
     /// trusts the certificate before as long: another replica may still show that.
     pub async fn renew(&self, client: &Client, args: &AdmissionArgs) -> anyhow::Result<()> {
-        let fresh = Current::ensure(client, args).await?;
-        webhook_configuration::write_ca(client, &args.webhook_configuration, fresh.ca_pem.clone()).await?;
+        let fresh = LoadedCertificate::ensure(client, args).await?;
+        webhook_configuration::inject_ca_bundle(client, &args.webhook_configuration, fresh.ca_pem.clone()).await?;
         if fresh.ca_pem != self.ca_pem() {
-            tokio::time::sleep(HEARD).await;
+            tokio::time::sleep(CA_PROPAGATION_DELAY).await;
         }
         *self.current.write() = fresh;
         Ok(())
@@ -73,8 +73,8 @@ impl ServingCertificate {
     }
 
     /// When it ends.
-    pub fn end(&self) -> Timestamp {
-        self.current.read().end
+    pub fn expires_at(&self) -> Timestamp {
+        self.current.read().expires_at
     }
 
     /// Whether the API server is known by a client certificate.
@@ -88,33 +88,33 @@ impl ServingCertificate {
     }
 }
 
-impl Current {
+impl LoadedCertificate {
     async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
         let secret = ensure_secret(client, &args.namespace, &args.hosts()).await?;
-        Self::of(&secret, args.client_ca_file.as_deref())
+        Self::from_secret(&secret, args.client_ca_file.as_deref())
     }
 
-    fn of(secret: &Secret, client_ca: Option<&Path>) -> anyhow::Result<Self> {
+    fn from_secret(secret: &Secret, client_ca: Option<&Path>) -> anyhow::Result<Self> {
         let entry = |name: &str| {
             let data = secret.data.as_ref().and_then(|data| data.get(name));
             data.map(|bytes| bytes.0.clone())
-                .with_context(|| format!("Secret {NAME} has no entry {name}"))
+                .with_context(|| format!("Secret {SECRET_NAME} has no entry {name}"))
         };
-        let chain: Vec<_> = CertificateDer::pem_slice_iter(&entry(CERTIFICATE)?).collect::<Result<_, _>>()?;
-        let key = PrivateKeyDer::from_pem_slice(&entry(KEY)?)?;
+        let chain: Vec<_> = CertificateDer::pem_slice_iter(&entry(CERTIFICATE_ENTRY)?).collect::<Result<_, _>>()?;
+        let key = PrivateKeyDer::from_pem_slice(&entry(KEY_ENTRY)?)?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let callers = match client_ca {
-            Some(file) => callers(file, &provider).with_context(|| format!("read CA {}", file.display()))?,
+        let verifier = match client_ca {
+            Some(file) => client_verifier(file, &provider).with_context(|| format!("read CA {}", file.display()))?,
             None => WebPkiClientVerifier::no_client_auth(),
         };
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
-            .with_client_cert_verifier(callers)
+            .with_client_cert_verifier(verifier)
             .with_single_cert(chain, key)?;
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Self {
-            ca_pem: String::from_utf8(entry(CA)?)?,
-            end: renew_at(secret).unwrap_or_default() + LEFT,
+            ca_pem: String::from_utf8(entry(CA_ENTRY)?)?,
+            expires_at: renew_at(secret).unwrap_or_default() + RENEW_BEFORE_EXPIRY,
             acceptor: TlsAcceptor::from(Arc::new(config)),
             has_client_ca: client_ca.is_some(),
         })
@@ -122,7 +122,7 @@ impl Current {
 }
 
 /// Accepts no certificate, or one of the CA in `file`.
-fn callers(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dyn ClientCertVerifier>> {
+fn client_verifier(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dyn ClientCertVerifier>> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(file)? {
         roots.add(certificate?)?;
@@ -134,49 +134,49 @@ fn callers(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dy
 
 async fn ensure_secret(client: &Client, namespace: &str, hosts: &[String]) -> anyhow::Result<Secret> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
-    let found = api.get_opt(NAME).await?;
+    let found = api.get_opt(SECRET_NAME).await?;
     if let Some(secret) = &found
-        && !is_due(secret)
+        && !is_renewal_due(secret)
     {
         return Ok(secret.clone());
     }
-    let before = found.as_ref().and_then(|secret| secret.data.as_ref()?.get(CA));
-    let data = new_data(hosts, before.map(|ca| String::from_utf8_lossy(&ca.0)).as_deref())?;
-    let written = secret::write(&api, NAME, found, data).await;
+    let previous_ca = found.as_ref().and_then(|secret| secret.data.as_ref()?.get(CA_ENTRY));
+    let data = issue_secret_data(hosts, previous_ca.map(|ca| String::from_utf8_lossy(&ca.0)).as_deref())?;
+    let written = secret::write(&api, SECRET_NAME, found, data).await;
     match written.context("write the Secret")? {
         Some(secret) => Ok(secret),
         // Another replica was quicker; its certificate is as good.
-        None => Ok(api.get(NAME).await?),
+        None => Ok(api.get(SECRET_NAME).await?),
     }
 }
 
-fn is_due(secret: &Secret) -> bool {
+fn is_renewal_due(secret: &Secret) -> bool {
     renew_at(secret).is_none_or(|due| due <= Timestamp::now())
 }
 
 fn renew_at(secret: &Secret) -> Option<Timestamp> {
-    secret::text(secret, RENEW_AT)?.parse().ok()
+    secret::text(secret, RENEW_AT_ENTRY)?.parse().ok()
 }
 
 /// Behind the new CA stands the first of `before`.
-fn new_data(hosts: &[String], before: Option<&str>) -> anyhow::Result<[(String, ByteString); 4]> {
+fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Result<[(String, ByteString); 4]> {
     let authority = Authority::new("confman admission")?;
-    let leaf = authority.leaf("confman-admission", hosts, None, LIFE)?;
-    let renew_at = Timestamp::now() + LIFE - LEFT;
+    let leaf = authority.issue_leaf("confman-admission", hosts, None, CERTIFICATE_TTL)?;
+    let renew_at = Timestamp::now() + CERTIFICATE_TTL - RENEW_BEFORE_EXPIRY;
     let entry = |name: &str, text: String| (name.to_owned(), ByteString(text.into_bytes()));
     Ok([
         entry(
-            CA,
-            authority.certificate_pem().to_owned() + first_of(before.unwrap_or_default()),
+            CA_ENTRY,
+            authority.certificate_pem().to_owned() + first_certificate(previous_ca.unwrap_or_default()),
         ),
-        entry(CERTIFICATE, leaf.certificate_pem),
-        entry(KEY, leaf.key_pem),
-        entry(RENEW_AT, renew_at.to_string()),
+        entry(CERTIFICATE_ENTRY, leaf.certificate_pem),
+        entry(KEY_ENTRY, leaf.key_pem),
+        entry(RENEW_AT_ENTRY, renew_at.to_string()),
     ])
 }
 
 /// The first certificate of a PEM text.
-fn first_of(pem: &str) -> &str {
+fn first_certificate(pem: &str) -> &str {
     const END: &str = "-----END CERTIFICATE-----\n";
     pem.find(END).map_or("", |at| &pem[..at + END.len()])
 }
@@ -186,16 +186,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_ca_stands_before_the_last_one_and_no_other() {
+    fn ca_bundle_keeps_only_new_and_previous_ca() {
         let ca_after = |before: Option<&str>| {
-            let data = new_data(&["localhost".to_owned()], before).expect("a certificate");
-            let (_, ca) = data.into_iter().find(|(name, _)| name == CA).expect("a CA");
+            let data = issue_secret_data(&["localhost".to_owned()], before).expect("a certificate");
+            let (_, ca) = data.into_iter().find(|(name, _)| name == CA_ENTRY).expect("a CA");
             String::from_utf8(ca.0).expect("PEM")
         };
         let first = ca_after(None);
         let second = ca_after(Some(&first));
         let third = ca_after(Some(&second));
         assert!(second.ends_with(&first) && second.len() > first.len());
-        assert!(third.ends_with(first_of(&second)) && !third.contains(&first));
+        assert!(third.ends_with(first_certificate(&second)) && !third.contains(&first));
     }
 }

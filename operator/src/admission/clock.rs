@@ -9,25 +9,25 @@ use kube::Client;
 use kube::client::Body;
 
 /// Far more than an answer takes, and far less than the day that keys leave for clocks that differ.
-const LARGEST_SKEW: SignedDuration = SignedDuration::from_hours(1);
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(1);
 
 /// Fails unless the API server agrees with `own`, by the `Date` of an answer (RFC 9110, section 6.6.1).
-pub(super) async fn confirm(client: &Client, own: Timestamp) -> anyhow::Result<()> {
+pub(super) async fn check_against_api_server(client: &Client, local: Timestamp) -> anyhow::Result<()> {
     let request = http::Request::get("/version").body(Body::empty())?;
-    let answer = client.send(request).await.context("ask the API server for the time")?;
-    let date = answer
+    let response = client.send(request).await.context("ask the API server for the time")?;
+    let date = response
         .headers()
         .get(DATE)
         .context("the answer of the API server has no Date")?;
-    compare(own, date.as_bytes())
+    check_skew(local, date.as_bytes())
 }
 
-fn compare(own: Timestamp, date: &[u8]) -> anyhow::Result<()> {
+fn check_skew(own: Timestamp, date: &[u8]) -> anyhow::Result<()> {
     let theirs = DateTimeParser::new()
         .parse_timestamp(date)
         .context("read the Date of the API server")?;
     anyhow::ensure!(
-        own.duration_since(theirs).abs() <= LARGEST_SKEW,
+        own.duration_since(theirs).abs() <= MAX_CLOCK_SKEW,
         "the stamp keys are left as they are: the clock of this pod says {own:.0} and that of the API server {theirs}. Set the clock \
          of the machine that is wrong"
     );
@@ -39,12 +39,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_is_believed_within_an_hour_of_that_of_the_api_server() {
-        let compared = |own: &str| compare(own.parse().expect("a time"), b"Thu, 01 Jan 2026 12:00:00 GMT");
-        assert!(compared("2026-01-01T12:59:00Z").is_ok());
+    fn clock_skew_over_one_hour_is_rejected() {
+        let check = |own: &str| check_skew(own.parse().expect("a time"), b"Thu, 01 Jan 2026 12:00:00 GMT");
+        assert!(check("2026-01-01T12:59:00Z").is_ok());
         for wrong in ["2026-04-01T12:00:00Z", "2026-01-01T10:59:00Z"] {
-            let said = compared(wrong).expect_err(wrong).to_string();
-            assert!(said.contains(wrong) && said.contains("2026-01-01T12:00:00Z"), "{said}");
+            let message = check(wrong).expect_err(wrong).to_string();
+            assert!(
+                message.contains(wrong) && message.contains("2026-01-01T12:00:00Z"),
+                "{message}"
+            );
         }
     }
 }

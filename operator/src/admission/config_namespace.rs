@@ -3,16 +3,16 @@
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
 
-use super::governance::{self, Cluster, Reviewed, Written};
-use super::review::{Answer, Request, parse, present, validate};
+use super::governance::{self, ClusterSource, GovernanceWrite, ReviewUpdate};
+use super::review::{AdmissionRequest, AdmissionResult, parse, require_object, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
 /// Somebody writes a namespace: stamps the governance fields if they are new, and keeps the stamp if they are not.
-pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> Answer {
-    let new: ConfigNamespace = parse(present(request.object)?)?;
+pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
-    let path = translate::path(&new.spec)?;
+    let path = translate::namespace_path(&new.spec)?;
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
     let cluster = admission
@@ -21,27 +21,28 @@ pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> An
         .await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
     // The digest leaves plain stages out, so only a new stamp tells who changed them.
-    let safeguards =
-        |of: &ConfigNamespace| translate::rollout::safeguards(&of.spec.projections, of.spec.watch.as_ref());
+    let safeguards = |namespace: &ConfigNamespace| {
+        translate::rollout::safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
+    };
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
-    let written = Written {
+    let write = GovernanceWrite {
         new: &new.metadata,
         old: with_same_safeguards.map(|old| &old.metadata),
-        in_force: status.and_then(|status| {
+        active_stamp: status.and_then(|status| {
             status
                 .signed_governance_stamp
                 .as_deref()
                 .or(status.governance_stamp.as_deref())
         }),
-        cluster: request.cluster(cluster)?,
+        cluster: request.cluster_or_placeholder(cluster)?,
         path,
         digest,
     };
-    governance::stamp(admission, request, written)
+    governance::stamp_governance(admission, request, write)
 }
 
 /// Warns whoever sets a freeze that is over already. It is admitted: old manifests must still apply.
-pub(super) fn warning(request: &Request<'_>) -> Option<String> {
+pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let until = |raw| {
         let object: ConfigNamespace = parse(raw).ok()?;
         Timestamp::parse(&object.spec.freeze?.until?).ok()
@@ -53,24 +54,24 @@ pub(super) fn warning(request: &Request<'_>) -> Option<String> {
 }
 
 /// Warns whoever writes a spec whose default undo window is too short for its rollouts.
-pub(super) fn soak_warning(request: &Request<'_>) -> Option<String> {
+pub(super) fn soak_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
     let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;
     translate::rollout::soak_warning(&object.spec)
 }
 
 /// Somebody writes status: stamps each review of looser governance that is new or changed.
-pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> Answer {
-    let new: ConfigNamespace = parse(present(request.object)?)?;
-    let old: ConfigNamespace = parse(present(request.old_object)?)?;
-    let (now, before) = (new.status.unwrap_or_default(), old.status.unwrap_or_default());
-    let reviewed = Reviewed {
+pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let new: ConfigNamespace = parse(require_object(request.object)?)?;
+    let old: ConfigNamespace = parse(require_object(request.old_object)?)?;
+    let (new_status, old_status) = (new.status.unwrap_or_default(), old.status.unwrap_or_default());
+    let update = ReviewUpdate {
         resource: "confignamespaces",
         object: &old.metadata,
-        cluster: Cluster::Named(&old.spec.cluster_ref),
-        pending: before.governance.as_ref(),
-        before: &before.reviews,
-        reviews: &now.reviews,
+        cluster: ClusterSource::Referenced(&old.spec.cluster_ref),
+        pending: old_status.governance.as_ref(),
+        old_reviews: &old_status.reviews,
+        new_reviews: &new_status.reviews,
     };
-    governance::stamp_reviews(admission, request, reviewed).await
+    governance::stamp_reviews(admission, request, update).await
 }

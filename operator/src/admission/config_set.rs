@@ -2,58 +2,63 @@
 
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
-use confman_translate::config_set::{self, Written};
+use confman_translate::config_set::{self, WriteEffect};
 use confman_translate::{self as translate};
 use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::lookup::Lookup;
-use super::review::{Add, Answer, Denied, Request, check_object_depth, parse, present, validate};
+use super::review::{
+    AdmissionRequest, AdmissionResult, Denial, PatchOp, check_object_depth, parse, require_object, validate,
+};
 use super::signer;
 use super::state::Admission;
 
-const EDIT: &str = "/spec/edit";
+const EDIT_POINTER: &str = "/spec/edit";
 
-fn objects(request: &Request<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Denied> {
-    let raw = present(request.object)?;
+fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Denial> {
+    let raw = require_object(request.object)?;
     check_object_depth(raw)?;
     let stored = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
     Ok((stored, parse(raw)?))
 }
 
 /// Somebody writes a `ConfigSet`: writes `spec.edit`, whatever the caller has put there.
-pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> Answer {
-    let (stored, new) = objects(request)?;
+pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
-    let edit = match config_set::written(stored.as_ref(), &new, &request.user_info.username, signer::now())? {
-        Written::Unchanged => stored.and_then(|stored| stored.spec.edit),
-        Written::Empty => None,
-        Written::Edit(spec) => Some(stamp(admission, request, &new, *spec).await?),
+    let edit = match config_set::classify_write(stored.as_ref(), &new, &request.user_info.username, signer::now())? {
+        WriteEffect::Unchanged => stored.and_then(|stored| stored.spec.edit),
+        WriteEffect::Empty => None,
+        WriteEffect::Edit(spec) => Some(stamp_edit(admission, request, &new, *spec).await?),
     };
     Ok(match edit {
         edit if edit == new.spec.edit => Vec::new(),
-        Some(edit) => vec![Add::new(EDIT, json!(edit))],
-        None => vec![Add::removal(EDIT.to_owned())],
+        Some(edit) => vec![PatchOp::set(EDIT_POINTER, json!(edit))],
+        None => vec![PatchOp::remove(EDIT_POINTER.to_owned())],
     })
 }
 
-async fn stamp(
+async fn stamp_edit(
     admission: &Admission,
-    request: &Request<'_>,
+    request: &AdmissionRequest<'_>,
     set: &ConfigSet,
     spec: PublishRequestSpec,
-) -> Result<ConfigSetEdit, Denied> {
+) -> Result<ConfigSetEdit, Denial> {
     let name = set.metadata.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
-        return Err(Denied::invalid("metadata.generateName: give the ConfigSet a name"));
+        return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
-    let (cluster, nonce) = (admission.lookup.cluster_for(request, &spec).await?, signer::nonce()?);
+    let (cluster, nonce) = (
+        admission.lookup.cluster_for_request(request, &spec).await?,
+        signer::nonce()?,
+    );
     let statement = RequesterStatement {
         user: signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         kubernetes_namespace: request.namespace.clone(),
         name: config_set::request_name(name, &nonce),
-        spec_digest: config_set::digest_of(&spec)?,
+        spec_digest: config_set::request_digest(&spec)?,
         nonce,
         time: signer::now(),
     };
@@ -70,14 +75,14 @@ async fn stamp(
 }
 
 /// Warns an editor whose request will also undo changes from elsewhere, or ignores `publishAt`.
-pub(super) fn warnings(request: &Request<'_>) -> Vec<String> {
+pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();
     }
-    let (Ok((Some(stored), new)), now) = (objects(request), signer::now()) else {
+    let (Ok((Some(stored), new)), now) = (parse_old_and_new(request), signer::now()) else {
         return Vec::new();
     };
-    let drifted = config_set::overwritten(&stored, &new.spec);
+    let drifted = config_set::overwritten_keys(&stored, &new.spec);
     let drifted = (!drifted.is_empty()).then(|| {
         format!(
             "these keys were changed from elsewhere, and this edit requests their values in the spec: {}",
@@ -90,30 +95,30 @@ pub(super) fn warnings(request: &Request<'_>) -> Vec<String> {
         )
     });
     let is_edit = || {
-        let written = config_set::written(Some(&stored), &new, &request.user_info.username, now);
-        matches!(written, Ok(Written::Edit(_)))
+        let written = config_set::classify_write(Some(&stored), &new, &request.user_info.username, now);
+        matches!(written, Ok(WriteEffect::Edit(_)))
     };
     drifted.into_iter().chain(expired).filter(|_| is_edit()).collect()
 }
 
 /// Refuses a request of a `ConfigSet` unless it is exactly the one for the last stored edit. The operator creates such a request,
 /// so only the `ConfigSet` proves its author.
-pub(super) async fn check_current(
+pub(super) async fn check_matches_latest_edit(
     lookup: &Lookup,
     (namespace, name): (&str, &str),
     spec: &PublishRequestSpec,
-) -> Result<(), Denied> {
+) -> Result<(), Denial> {
     let Some(reference) = &spec.config_set_ref else {
         return Ok(());
     };
-    let set = lookup.stored::<ConfigSet>(namespace, &reference.name).await?;
-    let current = set.as_ref().and_then(config_set::request);
-    let digest = config_set::digest_of(spec)?.to_string();
+    let set = lookup.get_object::<ConfigSet>(namespace, &reference.name).await?;
+    let current = set.as_ref().and_then(config_set::build_request);
+    let digest = config_set::request_digest(spec)?.to_string();
     let is_stamped = spec.requested_by.as_ref().is_some_and(|by| by.spec_digest == digest);
     if is_stamped && current.is_some_and(|it| it.name_any() == name && it.spec.requested_by == spec.requested_by) {
         return Ok(());
     }
-    Err(Denied::not_yet(format!(
+    Err(Denial::conflict(format!(
         "{name} is not the request for the last edit of ConfigSet {}; its status.request names the one that is",
         reference.name
     )))

@@ -10,20 +10,20 @@ use confman_crds::{ClusterRef, GOVERNANCE_STAMP, PendingGovernance, RESTAMP_VALU
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
-use super::lookup::Recipient;
-use super::review::{Add, Answer, Denied, Request, UserInfo, validate};
+use super::lookup::TargetCluster;
+use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
 /// Governance fields that somebody writes.
-pub(super) struct Written<'a> {
+pub(super) struct GovernanceWrite<'a> {
     /// The object as it would be stored.
     pub(super) new: &'a ObjectMeta,
     /// The object whose stamp may stay, if there is one.
     pub(super) old: Option<&'a ObjectMeta>,
     /// The stamp that the cluster goes by, as the operator last saw it.
-    pub(super) in_force: Option<&'a str>,
-    pub(super) cluster: Recipient,
+    pub(super) active_stamp: Option<&'a str>,
+    pub(super) cluster: TargetCluster,
     /// `/` for a cluster.
     pub(super) path: NamespacePath,
     /// Of the fields.
@@ -31,28 +31,35 @@ pub(super) struct Written<'a> {
 }
 
 /// Stamps the fields if they are new, and keeps the stamp if they are not.
-pub(super) fn stamp(admission: &Admission, request: &Request<'_>, written: Written<'_>) -> Answer {
-    let in_force = written.in_force.and_then(|text| Digest::parse(text).ok());
-    let old = written.old.filter(|_| annotation(written.new) != Some(RESTAMP_VALUE));
-    if let Some(stamp) = old.and_then(annotation).filter(|text| speaks(text, &written, in_force)) {
-        return Ok(restore(written.new, stamp));
+pub(super) fn stamp_governance(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    write: GovernanceWrite<'_>,
+) -> AdmissionResult {
+    let active_stamp = write.active_stamp.and_then(|text| Digest::parse(text).ok());
+    let old = write.old.filter(|_| stamp_annotation(write.new) != Some(RESTAMP_VALUE));
+    if let Some(stamp) = old
+        .and_then(stamp_annotation)
+        .filter(|text| is_stamp_reusable(text, &write, active_stamp))
+    {
+        return Ok(set_stamp_annotation(write.new, stamp));
     }
-    let name = written.new.name.as_deref().unwrap_or(&request.name);
+    let name = write.new.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
-        return Err(Denied::invalid("metadata.generateName: give the object a name"));
+        return Err(Denial::invalid("metadata.generateName: give the object a name"));
     }
     let statement = GovernanceStatement {
-        user: super::signer::stamped_user(&request.user_info, &written.cluster)?,
-        cluster_id: written.cluster.id,
+        user: super::signer::stamped_user(&request.user_info, &write.cluster)?,
+        cluster_id: write.cluster.id,
         kubernetes_namespace: request.namespace.clone(),
         name: name.to_owned(),
-        path: written.path,
-        governance_digest: written.digest,
-        previous: in_force,
+        path: write.path,
+        governance_digest: write.digest,
+        previous: active_stamp,
         time: super::signer::now(),
     };
     let stamp = admission.signer.mac(statement, request.dry_run)?;
-    Ok(restore(written.new, &annotation_text(&stamp)))
+    Ok(set_stamp_annotation(write.new, &annotation_text(&stamp)))
 }
 
 /// A stamp as its annotation: members sorted, no whitespace. CEL cannot parse JSON, so the policy `confman-governance-stamp` finds
@@ -62,9 +69,9 @@ pub(super) fn annotation_text(stamp: &Signed<GovernanceStatement>) -> String {
 }
 
 /// Removes the annotation, if it is there.
-pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<Add> {
-    annotation(new)
-        .map(|_| Add::removal(annotation_path()))
+pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<PatchOp> {
+    stamp_annotation(new)
+        .map(|_| PatchOp::remove(annotation_path()))
         .into_iter()
         .collect()
 }
@@ -74,82 +81,90 @@ fn annotation_path() -> String {
 }
 
 /// Whether a stamp is for this cluster, speaks of these fields and follows the stamp in force.
-fn speaks(text: &str, written: &Written<'_>, in_force: Option<Digest>) -> bool {
+fn is_stamp_reusable(text: &str, write: &GovernanceWrite<'_>, active_stamp: Option<Digest>) -> bool {
     let Ok(signed) = serde_json::from_str::<Signed<GovernanceStatement>>(text) else {
         return false;
     };
-    let follows = in_force == Some(translate::mac::signed_digest(&signed)) || in_force == signed.statement.previous;
-    let speaks = signed.statement.governance_digest == written.digest;
-    signed.statement.cluster_id == written.cluster.id && speaks && follows
+    let follows =
+        active_stamp == Some(translate::mac::signed_digest(&signed)) || active_stamp == signed.statement.previous;
+    let covers_fields = signed.statement.governance_digest == write.digest;
+    signed.statement.cluster_id == write.cluster.id && covers_fields && follows
 }
 
-fn annotation(metadata: &ObjectMeta) -> Option<&str> {
+fn stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     let annotations = metadata.annotations.as_ref()?;
     annotations.get(GOVERNANCE_STAMP).map(String::as_str)
 }
 
 /// Puts the annotation where it is missing or another: a manifest need not have it, and nobody else may write it.
-fn restore(new: &ObjectMeta, stamp: &str) -> Vec<Add> {
-    if annotation(new) == Some(stamp) {
+fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
+    if stamp_annotation(new) == Some(stamp) {
         return Vec::new();
     }
     if new.annotations.is_none() {
-        return vec![Add::new("/metadata/annotations", json!({ GOVERNANCE_STAMP: stamp }))];
+        return vec![PatchOp::set(
+            "/metadata/annotations",
+            json!({ GOVERNANCE_STAMP: stamp }),
+        )];
     }
-    vec![Add::new(annotation_path(), json!(stamp))]
+    vec![PatchOp::set(annotation_path(), json!(stamp))]
 }
 
 /// The cluster that an object is about.
-pub(super) enum Cluster<'a> {
+pub(super) enum ClusterSource<'a> {
     /// The object names it.
-    Named(&'a ClusterRef),
+    Referenced(&'a ClusterRef),
     /// The object is it.
-    Itself(Recipient),
+    Resolved(TargetCluster),
 }
 
 /// Reviews of looser governance that somebody writes.
-pub(super) struct Reviewed<'a> {
+pub(super) struct ReviewUpdate<'a> {
     /// Plural name of the kind.
     pub(super) resource: &'static str,
     /// The object as it is stored.
     pub(super) object: &'a ObjectMeta,
     /// Its cluster.
-    pub(super) cluster: Cluster<'a>,
+    pub(super) cluster: ClusterSource<'a>,
     /// What waits for reviews.
     pub(super) pending: Option<&'a PendingGovernance>,
     /// The reviews that are stored.
-    pub(super) before: &'a [Review],
+    pub(super) old_reviews: &'a [Review],
     /// The reviews as they would be stored.
-    pub(super) reviews: &'a [Review],
+    pub(super) new_reviews: &'a [Review],
 }
 
 /// Stamps each review that is new or changed.
-pub(super) async fn stamp_reviews(admission: &Admission, request: &Request<'_>, given: Reviewed<'_>) -> Answer {
+pub(super) async fn stamp_reviews(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    update: ReviewUpdate<'_>,
+) -> AdmissionResult {
     let mut patch = Vec::new();
-    for (index, review) in given.reviews.iter().enumerate() {
-        let mut before = given.before.iter();
-        let earlier = before.find(|earlier| earlier.reviewer == review.reviewer);
-        if earlier == Some(review) {
+    for (index, review) in update.new_reviews.iter().enumerate() {
+        let mut old_reviews = update.old_reviews.iter();
+        let previous = old_reviews.find(|previous| previous.reviewer == review.reviewer);
+        if previous == Some(review) {
             continue;
         }
-        let pending = given
+        let pending = update
             .pending
-            .ok_or_else(|| Denied::not_yet("status.reviews: no governance change is pending review"))?;
-        let decision = check_review(review, earlier, pending, &request.user_info)?;
-        let (user, name) = (&request.user_info, given.object.name.as_deref().unwrap_or_default());
-        let object = (given.resource, request.namespace.as_str(), name);
-        if !admission.lookup.may(user, "govern", object).await? {
-            let (username, resource) = (&user.username, given.resource);
+            .ok_or_else(|| Denial::conflict("status.reviews: no governance change is pending review"))?;
+        let decision = check_review(review, previous, pending, &request.user_info)?;
+        let (user, name) = (&request.user_info, update.object.name.as_deref().unwrap_or_default());
+        let object = (update.resource, request.namespace.as_str(), name);
+        if !admission.lookup.is_authorized(user, "govern", object).await? {
+            let (username, resource) = (&user.username, update.resource);
             let message = format!("{username} may not govern {name}: the verb `govern` on {resource} is missing");
-            return Err(Denied::forbidden(message));
+            return Err(Denial::forbidden(message));
         }
-        let (cluster, object_uid) = match &given.cluster {
-            Cluster::Named(reference) => (
+        let (cluster, object_uid) = match &update.cluster {
+            ClusterSource::Referenced(reference) => (
                 admission.lookup.cluster(&request.namespace, reference).await?,
-                given.object.uid.clone().unwrap_or_default(),
+                update.object.uid.clone().unwrap_or_default(),
             ),
             // The nodes know the first object of their cluster, and none that has adopted it.
-            Cluster::Itself(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
+            ClusterSource::Resolved(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
         };
         let statement = ReviewStatement {
             user: super::signer::stamped_user(user, &cluster)?,
@@ -169,58 +184,58 @@ pub(super) async fn stamp_reviews(admission: &Admission, request: &Request<'_>, 
 /// Refuses early what a node would refuse, in words for the reviewer.
 fn check_review(
     review: &Review,
-    earlier: Option<&Review>,
+    previous: Option<&Review>,
     pending: &PendingGovernance,
     user: &UserInfo,
-) -> Result<Decision, Denied> {
+) -> Result<Decision, Denial> {
     let name = &user.username;
-    check_own(review, earlier, user)?;
+    check_reviewer(review, previous, user)?;
     validate("status.reviews", review)?;
     if pending.requested_by == Principal::from_kubernetes_username(name).to_string() {
         let message = format!("{name} submitted this; nobody reviews their own request, another admin must");
-        return Err(Denied::forbidden(message));
+        return Err(Denial::forbidden(message));
     }
     if review.reviewed_digest != pending.digest {
         let (reviewed, waits) = (&review.reviewed_digest, &pending.digest);
         let message = format!("status.reviews: reviewedDigest is {reviewed}, the pending change has {waits}");
-        return Err(Denied::invalid(message));
+        return Err(Denial::invalid(message));
     }
-    match translate::decision(&review.decision)? {
+    match translate::parse_decision(&review.decision)? {
         decision @ (Decision::Approve | Decision::Reject) => Ok(decision),
-        Decision::Withdraw | Decision::Publish | Decision::Undo => Err(Denied::invalid(
+        Decision::Withdraw | Decision::Publish | Decision::Undo => Err(Denial::invalid(
             "status.reviews: governance is approved or rejected; to withdraw it, reapply the previous spec",
         )),
     }
 }
 
 /// Refuses a review in somebody else's name, or with a stamp that admission did not write.
-pub(super) fn check_own(review: &Review, earlier: Option<&Review>, user: &UserInfo) -> Result<(), Denied> {
+pub(super) fn check_reviewer(review: &Review, previous: Option<&Review>, user: &UserInfo) -> Result<(), Denial> {
     if review.reviewer != user.username {
         let message = format!(
             "status.reviews: you can review only in your own name, {}",
             user.username
         );
-        return Err(Denied::forbidden(message));
+        return Err(Denial::forbidden(message));
     }
-    if review.stamp.is_some() && review.stamp != earlier.and_then(|earlier| earlier.stamp.clone()) {
+    if review.stamp.is_some() && review.stamp != previous.and_then(|previous| previous.stamp.clone()) {
         let message = "status.reviews: stamps are written by admission only; leave `stamp` out";
-        return Err(Denied::forbidden(message));
+        return Err(Denial::forbidden(message));
     }
     Ok(())
 }
 
-pub(super) fn reviewed_digest(review: &Review) -> Result<Digest, Denied> {
+pub(super) fn reviewed_digest(review: &Review) -> Result<Digest, Denial> {
     Digest::parse(&review.reviewed_digest)
-        .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))
+        .map_err(|error| Denial::invalid(format!("status.reviews: reviewedDigest: {error}")))
 }
 
 /// Writes `statement` and its MAC into the review at `index`.
 pub(super) fn stamp_review(
     admission: &Admission,
-    request: &Request<'_>,
+    request: &AdmissionRequest<'_>,
     index: usize,
     statement: ReviewStatement,
-) -> Result<Add, Denied> {
+) -> Result<PatchOp, Denial> {
     let stamp = translate::review_stamp(&admission.signer.mac(statement, request.dry_run)?);
-    Ok(Add::new(format!("/status/reviews/{index}/stamp"), json!(stamp)))
+    Ok(PatchOp::set(format!("/status/reviews/{index}/stamp"), json!(stamp)))
 }

@@ -10,24 +10,24 @@ use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
 use k8s_openapi::ByteString;
 use serde::de::DeserializeOwned;
 
-use super::ring::{Pair, Ring};
+use super::key_ring::{KeyRing, StampKeyPair};
 use crate::stamp_keys::NAME;
 
 const RING_ENTRY: &str = "signing-keys.json";
-const EARLIER_ENTRY: &str = "earlier-keys.json";
+const RETIRED_ENTRY: &str = "earlier-keys.json";
 const EXPOSED_ENTRY: &str = "keys.json";
 
 /// Every key that admission has had.
 #[derive(Clone, Default)]
-pub(super) struct Keys {
+pub(super) struct StampKeys {
     /// The keys for new stamps.
-    pub(super) ring: Ring,
+    pub(super) ring: KeyRing,
     /// Expired and exposed keys. A governance stamp stays in force after its key, and nodes recognise it by its signature.
-    earlier: Vec<Pair>,
-    exposed: Vec<Pair>,
+    retired: Vec<StampKeyPair>,
+    exposed: Vec<StampKeyPair>,
 }
 
-impl Keys {
+impl StampKeys {
     /// Reads the data of the Secret.
     pub(super) fn parse(data: &BTreeMap<String, ByteString>) -> anyhow::Result<Self> {
         anyhow::ensure!(
@@ -35,45 +35,46 @@ impl Keys {
             "Secret {NAME} has no entry {RING_ENTRY}"
         );
         Ok(Self {
-            ring: entry(data, RING_ENTRY)?,
-            earlier: entry(data, EARLIER_ENTRY)?,
-            exposed: entry(data, EXPOSED_ENTRY)?,
+            ring: parse_entry(data, RING_ENTRY)?,
+            retired: parse_entry(data, RETIRED_ENTRY)?,
+            exposed: parse_entry(data, EXPOSED_ENTRY)?,
         })
     }
 
     /// The entries to write over those of the Secret.
-    pub(super) fn entries(&self) -> serde_json::Result<[(String, ByteString); 2]> {
+    pub(super) fn to_secret_entries(&self) -> serde_json::Result<[(String, ByteString); 2]> {
         Ok([
             (RING_ENTRY.to_owned(), ByteString(serde_json::to_vec(&self.ring)?)),
-            (EARLIER_ENTRY.to_owned(), ByteString(serde_json::to_vec(&self.earlier)?)),
+            (RETIRED_ENTRY.to_owned(), ByteString(serde_json::to_vec(&self.retired)?)),
         ])
     }
 
     /// The keys as they should be at `now`; none if they are so already.
-    pub(super) fn renewed(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
-        let has = |pairs: &[Pair], pair: &Pair| pairs.iter().any(|other| other.public == pair.public);
+    pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
+        let contains =
+            |pairs: &[StampKeyPair], pair: &StampKeyPair| pairs.iter().any(|other| other.public == pair.public);
         let mut next = self.clone();
-        let is_spent = |pair: &mut Pair| pair.has_ended(now) || has(&self.exposed, pair);
-        let spent: Vec<_> = next.ring.pairs.extract_if(.., is_spent).collect();
-        for pair in spent.iter().chain(&self.exposed) {
-            if !has(&next.earlier, pair) {
-                next.earlier.push(pair.clone());
+        let is_obsolete = |pair: &mut StampKeyPair| pair.is_expired(now) || contains(&self.exposed, pair);
+        let obsolete: Vec<_> = next.ring.pairs.extract_if(.., is_obsolete).collect();
+        for pair in obsolete.iter().chain(&self.exposed) {
+            if !contains(&next.retired, pair) {
+                next.retired.push(pair.clone());
             }
         }
-        if let Some(ring) = next.ring.renewed(now)? {
+        if let Some(ring) = next.ring.rotate(now)? {
             return Ok(Some(Self { ring, ..next }));
         }
-        Ok((!spent.is_empty() || next.earlier.len() != self.earlier.len()).then_some(next))
+        Ok((!obsolete.is_empty() || next.retired.len() != self.retired.len()).then_some(next))
     }
 
     /// The key for new stamps, unless every key has expired.
-    pub(super) fn current(&self, now: Timestamp) -> Option<&Pair> {
+    pub(super) fn current(&self, now: Timestamp) -> Option<&StampKeyPair> {
         let current = self.ring.current_and_next(now).first();
-        current.filter(|pair| !pair.has_ended(now))
+        current.filter(|pair| !pair.is_expired(now))
     }
 
-    pub(super) fn find(&self, key_id: &str) -> Option<&Pair> {
-        let mut all = self.ring.pairs.iter().chain(&self.earlier);
+    pub(super) fn find(&self, key_id: &str) -> Option<&StampKeyPair> {
+        let mut all = self.ring.pairs.iter().chain(&self.retired);
         all.find(|pair| pair.public.key_id == key_id)
     }
 
@@ -85,7 +86,7 @@ impl Keys {
     ) -> anyhow::Result<Vec<Signed<StampKeyStatement>>> {
         let mut vouchers = Vec::new();
         if let Some(first) = self.ring.pairs.first() {
-            for (pair, cluster_id) in self.to_retire(clusters, now) {
+            for (pair, cluster_id) in self.pending_retirements(clusters, now) {
                 vouchers.push(pair.vouch_for(first, cluster_id)?);
             }
         }
@@ -102,27 +103,27 @@ impl Keys {
         let Some(current) = self.current(now) else {
             return Ok(Vec::new());
         };
-        let retire = |(pair, cluster_id): (&Pair, &ClusterId)| {
+        let retire = |(pair, cluster_id): (&StampKeyPair, &ClusterId)| {
             current.sign(KeyRetirementStatement {
                 cluster_id: cluster_id.clone(),
                 key_id: pair.public.key_id.clone(),
             })
         };
-        self.to_retire(clusters, now).map(retire).collect()
+        self.pending_retirements(clusters, now).map(retire).collect()
     }
 
     /// Each key that left the ring before it expired, with each cluster.
-    fn to_retire<'a>(
+    fn pending_retirements<'a>(
         &'a self,
         clusters: &'a [ClusterId],
         now: Timestamp,
-    ) -> impl Iterator<Item = (&'a Pair, &'a ClusterId)> {
-        let unexpired = self.earlier.iter().filter(move |pair| !pair.has_ended(now));
+    ) -> impl Iterator<Item = (&'a StampKeyPair, &'a ClusterId)> {
+        let unexpired = self.retired.iter().filter(move |pair| !pair.is_expired(now));
         unexpired.flat_map(move |pair| clusters.iter().map(move |cluster_id| (pair, cluster_id)))
     }
 }
 
-fn entry<T: DeserializeOwned + Default>(data: &BTreeMap<String, ByteString>, name: &str) -> anyhow::Result<T> {
+fn parse_entry<T: DeserializeOwned + Default>(data: &BTreeMap<String, ByteString>, name: &str) -> anyhow::Result<T> {
     let parsed = data.get(name).map(|entry| serde_json::from_slice(&entry.0));
     // The parser's error may quote a key.
     let parsed = parsed.transpose().ok();
@@ -134,46 +135,46 @@ fn entry<T: DeserializeOwned + Default>(data: &BTreeMap<String, ByteString>, nam
 mod tests {
     use super::*;
 
-    fn at(day: i64) -> Timestamp {
+    fn on_day(day: i64) -> Timestamp {
         Timestamp::from_millis(day * 86_400_000)
     }
 
-    fn renew(keys: &Keys, day: i64) -> Keys {
-        let renewed = keys.renewed(at(day)).expect("randomness").expect("a change");
-        assert!(renewed.renewed(at(day)).expect("randomness").is_none());
+    fn renew(keys: &StampKeys, day: i64) -> StampKeys {
+        let renewed = keys.rotate(on_day(day)).expect("randomness").expect("a change");
+        assert!(renewed.rotate(on_day(day)).expect("randomness").is_none());
         renewed
     }
 
-    fn current_id(keys: &Keys, day: i64) -> String {
-        keys.current(at(day)).expect("a current key").public.key_id.clone()
+    fn current_id(keys: &StampKeys, day: i64) -> String {
+        keys.current(on_day(day)).expect("a current key").public.key_id.clone()
     }
 
     #[test]
-    fn an_expired_key_is_kept_and_needs_no_retirement() {
-        let first = renew(&Keys::default(), 0);
+    fn expired_key_is_kept_without_retirement_order() {
+        let first = renew(&StampKeys::default(), 0);
         let later = renew(&renew(&first, 60), 90);
         assert_ne!(current_id(&later, 90), current_id(&first, 0));
         assert!(later.find(&current_id(&first, 0)).is_some());
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
-        assert_eq!(later.retirements(&cluster, at(90)).expect("valid keys"), []);
+        assert_eq!(later.retirements(&cluster, on_day(90)).expect("valid keys"), []);
     }
 
     #[test]
-    fn a_key_that_is_copied_for_a_rollback_is_replaced_and_retired_on_the_next_upgrade() {
-        let before = renew(&Keys::default(), 0);
-        let mut data = BTreeMap::from(before.entries().expect("JSON"));
+    fn key_exposed_by_rollback_is_replaced_and_retired() {
+        let before = renew(&StampKeys::default(), 0);
+        let mut data = BTreeMap::from(before.to_secret_entries().expect("JSON"));
         data.insert(EXPOSED_ENTRY.to_owned(), data[RING_ENTRY].clone());
-        let after = renew(&Keys::parse(&data).expect("valid keys"), 1);
+        let after = renew(&StampKeys::parse(&data).expect("valid keys"), 1);
         let (old, new) = (current_id(&before, 1), current_id(&after, 1));
         assert_ne!(old, new);
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
-        let vouchers = after.vouchers(&cluster, at(1)).expect("valid keys");
+        let vouchers = after.vouchers(&cluster, on_day(1)).expect("valid keys");
         let vouchers: Vec<_> = vouchers
             .into_iter()
             .map(|v| (v.key_id, v.statement.key.key_id))
             .collect();
         assert_eq!(vouchers, [(old.clone(), new.clone())]);
-        let retirements = after.retirements(&cluster, at(1)).expect("valid keys");
+        let retirements = after.retirements(&cluster, on_day(1)).expect("valid keys");
         let retirements: Vec<_> = retirements
             .into_iter()
             .map(|r| (r.key_id, r.statement.key_id))

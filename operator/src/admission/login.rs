@@ -17,20 +17,20 @@ use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use super::review::{Add, Answer, Denied, Request, parse, present, validate};
+use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, parse, require_object, validate};
 use super::signer::{now, stamped_user};
 use super::state::Admission;
 
 /// How long after its creation an object is signed. It is deleted afterwards.
-const SIGN_WITHIN: Duration = Duration::from_mins(1);
+const LOGIN_OBJECT_TTL: Duration = Duration::from_mins(1);
 /// Leaves room in a bearer token for base64, the signature and the proof.
 const MAX_STATEMENT_BYTES: usize = limits::TOKEN.value * 3 / 4 - 1024;
 
 /// Writes `spec.user`, replacing whatever the caller sent.
-pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> Answer {
-    let object: ConfmanLogin = parse(present(request.object)?)?;
+pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let object: ConfmanLogin = parse(require_object(request.object)?)?;
     validate("spec", &object.spec)?;
-    let public_key = public_key(&object)?;
+    let public_key = parse_public_key(&object)?;
     let cluster = admission
         .lookup
         .cluster(&request.namespace, &object.spec.cluster_ref)
@@ -42,7 +42,7 @@ pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> A
         time: now(),
     };
     if statement.message().len() > MAX_STATEMENT_BYTES {
-        return Err(Denied::forbidden(
+        return Err(Denial::forbidden(
             "the names of your groups are too long for a login. Ask an admin to list the groups that hold roles in \
              spec.identity.groups of the ConfmanCluster",
         ));
@@ -57,20 +57,20 @@ pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> A
         key_id: stamp.key_id,
         mac: STANDARD.encode(stamp.signature),
     };
-    Ok(vec![Add::new("/spec/user", json!(user))])
+    Ok(vec![PatchOp::set("/spec/user", json!(user))])
 }
 
 /// Writes the signed login into the status. Of the review it uses only the name of the object.
-pub(super) async fn on_status(admission: &Admission, request: &Request<'_>) -> Answer {
-    let stored = admission.lookup.stored(&request.namespace, &request.name).await?;
-    let object: ConfmanLogin = stored.ok_or_else(|| Denied::not_yet("Kubernetes has not stored this ConfmanLogin"))?;
+pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
+    let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
     admission.check_guards(&request.namespace)?;
     validate("spec", &object.spec)?;
-    let unseen = || Denied::invalid("spec.user was not written by admission");
-    let user = object.spec.user.clone().ok_or_else(unseen)?;
-    let time = Timestamp::parse(&user.time).map_err(|_| unseen())?;
-    if is_too_old(time.as_millis()) {
-        return Err(Denied::invalid(
+    let not_stamped = || Denial::invalid("spec.user was not written by admission");
+    let user = object.spec.user.clone().ok_or_else(not_stamped)?;
+    let time = Timestamp::parse(&user.time).map_err(|_| not_stamped())?;
+    if is_expired(time.as_millis()) {
+        return Err(Denial::invalid(
             "this ConfmanLogin is over a minute old; create a new one",
         ));
     }
@@ -78,7 +78,7 @@ pub(super) async fn on_status(admission: &Admission, request: &Request<'_>) -> A
         .lookup
         .cluster(&request.namespace, &object.spec.cluster_ref)
         .await?;
-    admission.lookup.check_only_holder(&cluster).await?;
+    admission.lookup.check_owns_cluster_id(&cluster).await?;
     let verified = admission.signer.verify_mac(Signed {
         statement: LoginStatement {
             cluster_id: cluster.id,
@@ -87,36 +87,39 @@ pub(super) async fn on_status(admission: &Admission, request: &Request<'_>) -> A
                 uid: user.uid,
                 groups: user.groups,
             },
-            public_key: public_key(&object)?,
+            public_key: parse_public_key(&object)?,
             time,
         },
         key_id: user.key_id,
-        signature: STANDARD.decode(user.mac).map_err(|_| unseen())?,
+        signature: STANDARD.decode(user.mac).map_err(|_| not_stamped())?,
     })?;
     let signed = admission.signer.sign(verified.statement, request.dry_run)?;
-    Ok(vec![Add::new("/status", json!({"stamp": json!(signed).to_string()}))])
+    Ok(vec![PatchOp::set(
+        "/status",
+        json!({"stamp": json!(signed).to_string()}),
+    )])
 }
 
-fn public_key(object: &ConfmanLogin) -> Result<Vec<u8>, Denied> {
+fn parse_public_key(object: &ConfmanLogin) -> Result<Vec<u8>, Denial> {
     let bytes = STANDARD.decode(&object.spec.public_key).unwrap_or_default();
     // Anybody can sign for a weak key.
     let is_valid = VerifyingKey::try_from(bytes.as_slice()).is_ok_and(|key| !key.is_weak());
-    let invalid = || Denied::invalid("spec.publicKey: must be an Ed25519 public key, 32 bytes in base64");
+    let invalid = || Denial::invalid("spec.publicKey: must be an Ed25519 public key, 32 bytes in base64");
     is_valid.then_some(bytes).ok_or_else(invalid)
 }
 
-fn is_too_old(created_millis: i64) -> bool {
-    u128::try_from(now().as_millis().saturating_sub(created_millis)).is_ok_and(|age| age > SIGN_WITHIN.as_millis())
+fn is_expired(created_millis: i64) -> bool {
+    u128::try_from(now().as_millis().saturating_sub(created_millis)).is_ok_and(|age| age > LOGIN_OBJECT_TTL.as_millis())
 }
 
 /// Deletes used and abandoned objects until `stop`.
-pub(super) async fn clean_up(client: Client, stop: CancellationToken) {
+pub(super) async fn run_cleanup(client: Client, stop: CancellationToken) {
     while stop
-        .run_until_cancelled(tokio::time::sleep(SIGN_WITHIN))
+        .run_until_cancelled(tokio::time::sleep(LOGIN_OBJECT_TTL))
         .await
         .is_some()
     {
-        match delete_old(&client).await {
+        match delete_expired(&client).await {
             Ok(()) => {}
             // The CRD is not installed yet.
             Err(kube::Error::Api(status)) if status.code == 404 => {}
@@ -125,14 +128,14 @@ pub(super) async fn clean_up(client: Client, stop: CancellationToken) {
     }
 }
 
-async fn delete_old(client: &Client) -> kube::Result<()> {
+async fn delete_expired(client: &Client) -> kube::Result<()> {
     let all = Api::<ConfmanLogin>::all(client.clone());
     let mut params = ListParams::default().limit(500);
     loop {
         let page = all.list_metadata(&params).await?;
         for object in &page.items {
             let created = object.creation_timestamp();
-            if !created.is_some_and(|created| is_too_old(created.0.as_millisecond())) {
+            if !created.is_some_and(|created| is_expired(created.0.as_millisecond())) {
                 continue;
             }
             let api = Api::<ConfmanLogin>::namespaced(client.clone(), &object.namespace().unwrap_or_default());

@@ -13,50 +13,50 @@ use kube::api::{ListParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
 
-use super::review::{Denied, Request, UserInfo};
+use super::review::{AdmissionRequest, Denial, UserInfo};
 use crate::names::{cluster_id, cluster_version};
 
 /// The cluster whose nodes a stamp is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recipient {
+pub struct TargetCluster {
     /// Its id.
     pub id: ClusterId,
     /// Its object, as Kubernetes namespace and name.
-    pub object: (String, String),
+    pub namespaced_name: (String, String),
     /// Patterns of the groups that its stamps carry; none: all but those of Kubernetes itself.
-    pub groups: Vec<String>,
+    pub group_patterns: Vec<String>,
     /// Its cluster version; 1 until its status has one.
     pub version: u16,
 }
 
-impl Recipient {
+impl TargetCluster {
     /// `cluster`, as it is now.
-    pub fn of(cluster: &ConfmanCluster) -> Result<Self, Denied> {
+    pub fn from_cluster(cluster: &ConfmanCluster) -> Result<Self, Denial> {
         let id = ClusterId::parse(&cluster_id(cluster));
         Ok(Self {
-            id: id.map_err(|error| Denied::unable(format!("status.clusterId: {error}")))?,
-            object: (cluster.namespace().unwrap_or_default(), cluster.name_any()),
-            groups: Self::groups(cluster),
+            id: id.map_err(|error| Denial::internal(format!("status.clusterId: {error}")))?,
+            namespaced_name: (cluster.namespace().unwrap_or_default(), cluster.name_any()),
+            group_patterns: Self::group_patterns(cluster),
             version: cluster_version(cluster),
         })
     }
 
     /// What `cluster` says of groups.
-    pub fn groups(cluster: &ConfmanCluster) -> Vec<String> {
+    pub fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
         identity.map(|identity| identity.groups.clone()).unwrap_or_default()
     }
 }
 
-impl Request<'_> {
+impl AdmissionRequest<'_> {
     /// The cluster that was looked up. A dry run may name one that comes later: Flux and `kubectl diff` try a whole folder before
     /// anything of it is stored. The stamp is no real one then either.
-    pub(super) fn cluster(&self, found: Result<Recipient, Denied>) -> Result<Recipient, Denied> {
+    pub(super) fn cluster_or_placeholder(&self, found: Result<TargetCluster, Denial>) -> Result<TargetCluster, Denial> {
         match found {
-            Err(missing) if self.dry_run && missing.is_not_yet() => Ok(Recipient {
-                id: ClusterId::parse("dry-run").map_err(|error| Denied::unable(error.to_string()))?,
-                object: Default::default(),
-                groups: Vec::new(),
+            Err(missing) if self.dry_run && missing.is_conflict() => Ok(TargetCluster {
+                id: ClusterId::parse("dry-run").map_err(|error| Denial::internal(error.to_string()))?,
+                namespaced_name: Default::default(),
+                group_patterns: Vec::new(),
                 version: u16::MAX,
             }),
             found => found,
@@ -78,7 +78,7 @@ impl Lookup {
     }
 
     /// A stored object, if there is one. The names may come from any caller.
-    pub async fn stored<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denied>
+    pub async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
     {
@@ -89,40 +89,40 @@ impl Lookup {
         match api.get_opt(name).await {
             // The webhook admits nothing that cannot be parsed.
             Err(kube::Error::SerdeError(_)) => Ok(None),
-            found => found.map_err(|error| unreadable(&error)),
+            found => found.map_err(|error| lookup_failed(&error)),
         }
     }
 
     /// The cluster that the config namespace `kubernetes_namespace/name` belongs to.
-    pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<Recipient, Denied> {
+    pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
         let namespace = self.config_namespace(kubernetes_namespace, name).await?;
         self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await
     }
 
     /// The cluster for a new request with `spec`, unless its config namespace forbids its terms.
-    pub(super) async fn cluster_for(
+    pub(super) async fn cluster_for_request(
         &self,
-        request: &Request<'_>,
+        request: &AdmissionRequest<'_>,
         spec: &PublishRequestSpec,
-    ) -> Result<Recipient, Denied> {
+    ) -> Result<TargetCluster, Denial> {
         let found = async {
             let namespace = self
                 .config_namespace(&request.namespace, &spec.namespace_ref.name)
                 .await?;
             // Flux dry-runs a whole commit first, which may also loosen the workflow.
             if !request.dry_run {
-                terms::check_allowed(terms::of_request(spec)?, &namespace)?;
+                terms::check_allowed(terms::from_request(spec)?, &namespace)?;
             }
             self.cluster(&request.namespace, &namespace.spec.cluster_ref).await
         };
-        request.cluster(found.await)
+        request.cluster_or_placeholder(found.await)
     }
 
-    async fn config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denied> {
+    async fn config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
         let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| unreadable(&error))?;
+        let found = api.get_opt(name).await.map_err(|error| lookup_failed(&error))?;
         found.ok_or_else(|| {
-            Denied::not_yet(format!(
+            Denial::conflict(format!(
                 "spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace \
                  {kubernetes_namespace}; create it first"
             ))
@@ -130,48 +130,50 @@ impl Lookup {
     }
 
     /// The cluster that an object in `kubernetes_namespace` refers to.
-    pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<Recipient, Denied> {
+    pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<TargetCluster, Denial> {
         let kubernetes_namespace = reference.namespace.as_deref().unwrap_or(kubernetes_namespace);
         let name = &reference.name;
         let api = Api::<ConfmanCluster>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| unreadable(&error))?;
+        let found = api.get_opt(name).await.map_err(|error| lookup_failed(&error))?;
         let cluster = found.ok_or_else(|| {
-            Denied::not_yet(format!(
+            Denial::conflict(format!(
                 "spec.clusterRef.name: there is no ConfmanCluster {name} in Kubernetes namespace \
                  {kubernetes_namespace}; create it first"
             ))
         })?;
-        Recipient::of(&cluster)
+        TargetCluster::from_cluster(&cluster)
     }
 
     /// Refuses `cluster` if an older `ConfmanCluster` has its id: its pods could replay a login to that one.
-    pub(super) async fn check_only_holder(&self, cluster: &Recipient) -> Result<(), Denied> {
+    pub(super) async fn check_owns_cluster_id(&self, cluster: &TargetCluster) -> Result<(), Denial> {
         let all = Api::<ConfmanCluster>::all(self.client.clone())
             .list(&ListParams::default())
             .await;
-        let mut holders = all.map_err(|error| unreadable(&error))?.items;
+        let mut holders = all.map_err(|error| lookup_failed(&error))?.items;
         holders.retain(|holder| cluster_id(holder) == cluster.id.as_str());
         // An object that has adopted the id never comes before the one that made it.
         let first = holders.iter().min_by_key(|holder| {
             let created = holder.creation_timestamp().map(|time| time.0);
             (holder.spec.adopt_cluster_id.is_some(), created)
         });
-        if first.is_none_or(|first| (first.namespace().unwrap_or_default(), first.name_any()) == cluster.object) {
+        if first
+            .is_none_or(|first| (first.namespace().unwrap_or_default(), first.name_any()) == cluster.namespaced_name)
+        {
             return Ok(());
         }
-        Err(Denied::forbidden(format!(
+        Err(Denial::forbidden(format!(
             "ConfmanCluster {} has the id of an older one, which would accept this login too",
-            cluster.object.1
+            cluster.namespaced_name.1
         )))
     }
 
     /// Whether RBAC lets `user` do `verb` to an object of ours: plural name of its kind, Kubernetes namespace and name.
-    pub async fn may(
+    pub async fn is_authorized(
         &self,
         user: &UserInfo,
         verb: &str,
         (resource, kubernetes_namespace, name): (&str, &str, &str),
-    ) -> Result<bool, Denied> {
+    ) -> Result<bool, Denial> {
         let review = SubjectAccessReview {
             spec: SubjectAccessReviewSpec {
                 user: Some(user.username.clone()),
@@ -191,12 +193,12 @@ impl Lookup {
             ..SubjectAccessReview::default()
         };
         let api = Api::<SubjectAccessReview>::all(self.client.clone());
-        let answered = api
+        let response = api
             .create(&PostParams::default(), &review)
             .await
-            .map_err(|error| unreadable(&error))?;
+            .map_err(|error| lookup_failed(&error))?;
         Ok(matches!(
-            answered.status,
+            response.status,
             Some(SubjectAccessReviewStatus { allowed: true, .. })
         ))
     }
@@ -204,13 +206,13 @@ impl Lookup {
 
 /// Whether `name` is safe as one segment of a request path.
 fn is_object_name(name: &str) -> bool {
-    let is_alphanumeric = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
-    let is_allowed = |letter: char| is_alphanumeric(letter) || matches!(letter, '-' | '.');
+    let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    let is_allowed = |c: char| is_alphanumeric(c) || matches!(c, '-' | '.');
     name.len() <= 253 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed)
 }
 
-fn unreadable(error: &kube::Error) -> Denied {
-    Denied::unable(format!(
+fn lookup_failed(error: &kube::Error) -> Denial {
+    Denial::internal(format!(
         "admission cannot read from the Kubernetes API server: {error}; try again"
     ))
 }

@@ -10,14 +10,14 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::review::{Answer, Denied};
+use super::review::{AdmissionResult, Denial};
 use crate::telemetry::metrics::Exposition;
 
 /// The API server gives up after ten seconds.
-const DURATIONS: [f64; 8] = [0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
+const LATENCY_BUCKETS: [f64; 8] = [0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
-enum Ended {
+enum AdmissionOutcome {
     Allowed,
     Denied,
     /// The service could not decide.
@@ -26,122 +26,127 @@ enum Ended {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ResultLabel {
-    result: Ended,
+    result: AdmissionOutcome,
 }
 
-type Durations = Family<ResultLabel, Histogram, fn() -> Histogram>;
+type LatencyHistograms = Family<ResultLabel, Histogram, fn() -> Histogram>;
 
 /// Every metric. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
     /// What Prometheus reads.
     pub exposition: Exposition,
-    reviews: Durations,
-    signatures: Durations,
-    upkeep_failures: Counter,
-    certificate_end: Gauge,
-    stamp_key_end: Gauge,
+    review_latency: LatencyHistograms,
+    sign_latency: LatencyHistograms,
+    renewal_failures: Counter,
+    certificate_expiry: Gauge,
+    stamp_key_expiry: Gauge,
 }
 
 impl Default for Metrics {
     fn default() -> Self {
         let mut registry = Registry::with_prefix("confman_admission");
-        let histogram: fn() -> Histogram = || Histogram::new(DURATIONS);
-        let reviews = Family::new_with_constructor(histogram);
-        registry.register_with_unit("review", "Latency of admission reviews", Unit::Seconds, reviews.clone());
-        let signatures = Family::new_with_constructor(histogram);
+        let histogram: fn() -> Histogram = || Histogram::new(LATENCY_BUCKETS);
+        let review_latency = Family::new_with_constructor(histogram);
+        registry.register_with_unit(
+            "review",
+            "Latency of admission reviews",
+            Unit::Seconds,
+            review_latency.clone(),
+        );
+        let sign_latency = Family::new_with_constructor(histogram);
         registry.register_with_unit(
             "sign",
             "Latency of signing a stored stamp",
             Unit::Seconds,
-            signatures.clone(),
+            sign_latency.clone(),
         );
-        let upkeep_failures = Counter::default();
+        let renewal_failures = Counter::default();
         registry.register(
             "upkeep_failures",
             "Failures to reconcile the certificate, stamp keys or webhook",
-            upkeep_failures.clone(),
+            renewal_failures.clone(),
         );
-        let (certificate_end, stamp_key_end) = (Gauge::default(), Gauge::default());
+        let (certificate_expiry, stamp_key_expiry) = (Gauge::default(), Gauge::default());
         registry.register_with_unit(
             "certificate_end_timestamp",
             "Expiry of the webhook's serving certificate",
             Unit::Seconds,
-            certificate_end.clone(),
+            certificate_expiry.clone(),
         );
         registry.register_with_unit(
             "stamp_key_end_timestamp",
             "Expiry of the last stamp key",
             Unit::Seconds,
-            stamp_key_end.clone(),
+            stamp_key_expiry.clone(),
         );
         Self {
             exposition: Exposition::new(registry),
-            reviews,
-            signatures,
-            upkeep_failures,
-            certificate_end,
-            stamp_key_end,
+            review_latency,
+            sign_latency,
+            renewal_failures,
+            certificate_expiry,
+            stamp_key_expiry,
         }
     }
 }
 
 impl Metrics {
     /// A question was answered.
-    pub fn reviewed(&self, answer: &Answer, took: Duration) {
-        observe(&self.reviews, answer, took);
+    pub fn record_review(&self, result: &AdmissionResult, elapsed: Duration) {
+        observe_latency(&self.review_latency, result, elapsed);
     }
 
     /// A signing request was answered.
-    pub(super) fn signed<T>(&self, answer: &Result<T, Denied>, took: Duration) {
-        observe(&self.signatures, answer, took);
+    pub(super) fn record_signing<T>(&self, result: &Result<T, Denial>, elapsed: Duration) {
+        observe_latency(&self.sign_latency, result, elapsed);
     }
 
     /// A part of the upkeep failed.
-    pub(super) fn upkeep_failed(&self) {
-        self.upkeep_failures.inc();
+    pub(super) fn record_renewal_failure(&self) {
+        self.renewal_failures.inc();
     }
 
     /// When certificate and last stamp key end.
-    pub(super) fn end(&self, certificate: Timestamp, stamp_key: Timestamp) {
-        self.certificate_end.set(certificate.as_second());
-        self.stamp_key_end.set(stamp_key.as_second());
+    pub(super) fn set_expiry(&self, certificate: Timestamp, stamp_key: Timestamp) {
+        self.certificate_expiry.set(certificate.as_second());
+        self.stamp_key_expiry.set(stamp_key.as_second());
     }
 }
 
-fn observe<T>(durations: &Durations, answer: &Result<T, Denied>, took: Duration) {
-    let result = match answer {
-        Ok(_) => Ended::Allowed,
-        Err(denied) if denied.is_unable() => Ended::Failed,
-        Err(_) => Ended::Denied,
+fn observe_latency<T>(histograms: &LatencyHistograms, outcome: &Result<T, Denial>, elapsed: Duration) {
+    let result = match outcome {
+        Ok(_) => AdmissionOutcome::Allowed,
+        Err(denied) if denied.is_internal() => AdmissionOutcome::Failed,
+        Err(_) => AdmissionOutcome::Denied,
     };
-    durations
+    histograms
         .get_or_create(&ResultLabel { result })
-        .observe(took.as_secs_f64());
+        .observe(elapsed.as_secs_f64());
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::metrics::Kind;
+    use crate::telemetry::metrics::ControllerKind;
 
     /// Both programs' metrics; one with labels appears with its first event.
-    fn exposition() -> String {
+    fn render_all_metrics() -> String {
         let metrics = crate::telemetry::metrics::Metrics::default();
-        metrics.reconciled(Kind::ConfmanCluster, false, Duration::ZERO);
-        metrics.objects(Kind::ConfmanCluster, &[]);
-        metrics.rollouts(&[]);
+        metrics.record_reconcile(ControllerKind::ConfmanCluster, false, Duration::ZERO);
+        metrics.set_object_health(ControllerKind::ConfmanCluster, &[]);
+        metrics.set_rollout_phases(&[]);
         let admission = Metrics::default();
-        admission.reviewed(&Ok(Vec::new()), Duration::ZERO);
-        admission.signed(&Ok(()), Duration::ZERO);
+        admission.record_review(&Ok(Vec::new()), Duration::ZERO);
+        admission.record_signing(&Ok(()), Duration::ZERO);
         metrics.exposition.text() + &admission.exposition.text()
     }
 
     #[test]
-    fn the_documentation_names_every_metric() {
+    fn every_metric_is_documented() {
         let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
         let page = std::fs::read_to_string(page).expect("the page is there");
-        let exposition = exposition();
+        let exposition = render_all_metrics();
         let names: Vec<_> = exposition
             .lines()
             .filter_map(|line| line.strip_prefix("# TYPE "))
@@ -153,8 +158,8 @@ mod tests {
     }
 
     #[test]
-    fn the_rules_for_alerts_name_what_there_is() {
-        let exposition = exposition();
+    fn alert_rules_use_only_existing_metrics() {
+        let exposition = render_all_metrics();
         let rules = include_str!("../../../charts/confman/observability/operator-alerts.yaml");
         let words = rules.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
         let named: Vec<_> = words.filter(|word| word.starts_with("confman_")).collect();

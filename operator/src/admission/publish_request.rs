@@ -10,32 +10,34 @@ use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use super::config_set::check_current;
-use super::governance::{check_own, reviewed_digest, stamp_review};
-use super::review::{Add, Answer, Denied, Request, UserInfo, check_object_depth, parse, present, validate};
+use super::config_set::check_matches_latest_edit;
+use super::governance::{check_reviewer, reviewed_digest, stamp_review};
+use super::review::{
+    AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, check_object_depth, parse, require_object, validate,
+};
 use super::state::Admission;
 use confman_translate::{self as translate, FieldError, check_depth};
 
-impl From<FieldError> for Denied {
+impl From<FieldError> for Denial {
     fn from(error: FieldError) -> Self {
         Self::invalid(error.to_string())
     }
 }
 
 #[derive(Deserialize)]
-struct Outline<'a> {
+struct RawSpec<'a> {
     #[serde(borrow)]
     spec: &'a RawValue,
 }
 
 #[derive(Deserialize)]
-struct FreeForm<'a> {
+struct RawSpecValue<'a> {
     #[serde(borrow, default)]
     value: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
-struct Object {
+struct RequestObject {
     metadata: ObjectMeta,
     spec: PublishRequestSpec,
     #[serde(default)]
@@ -43,26 +45,26 @@ struct Object {
 }
 
 /// Somebody makes a request: writes `spec.requestedBy`.
-pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> Answer {
-    let raw = present(request.object)?;
-    check_free_form(raw)?;
-    let object: Object = parse(raw)?;
+pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let raw = require_object(request.object)?;
+    check_nesting_depth(raw)?;
+    let object: RequestObject = parse(raw)?;
     let name = object.metadata.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
-        return Err(Denied::invalid(
+        return Err(Denial::invalid(
             "metadata.generateName: give the request a name; a generated one does not exist yet when the requester is stamped",
         ));
     }
     if object.spec.config_set_ref.is_some() {
         validate("spec", &object.spec)?;
-        check_current(&admission.lookup, (&request.namespace, name), &object.spec).await?;
+        check_matches_latest_edit(&admission.lookup, (&request.namespace, name), &object.spec).await?;
         return Ok(Vec::new());
     }
     check_requested_by(object.spec.requested_by.as_ref(), &request.user_info)?;
     let spec = translate::request_spec(&object.spec)?;
     validate("spec", &object.spec)?;
     translate::terms::check_schedule(spec.terms, super::signer::now())?;
-    let cluster = admission.lookup.cluster_for(request, &object.spec).await?;
+    let cluster = admission.lookup.cluster_for_request(request, &object.spec).await?;
     let statement = RequesterStatement {
         user: super::signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
@@ -73,54 +75,54 @@ pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> A
         time: super::signer::now(),
     };
     let stamp = admission.signer.mac(statement, request.dry_run)?;
-    Ok(vec![Add::new(
+    Ok(vec![PatchOp::set(
         "/spec/requestedBy",
         json!(translate::requested_by(&stamp)),
     )])
 }
 
 /// What whoever makes a request should know, though it is admitted.
-pub(super) fn warnings(request: &Request<'_>) -> Vec<&'static str> {
-    const ROUNDED: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
+pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
+    const ROUNDING_WARNING: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
                            anybody saw it; give the value as `json` where each digit counts";
     let is_new = request.resource.resource == "publishrequests" && request.operation == Operation::Create;
     let object = request.object.filter(|_| is_new);
-    let object = object.and_then(|raw| serde_json::from_str::<Object>(raw.get()).ok());
+    let object = object.and_then(|raw| serde_json::from_str::<RequestObject>(raw.get()).ok());
     let mut values = object.iter().flat_map(|object| {
-        let of_changes = object.spec.changes.iter().flat_map(|change| &change.value);
-        object.spec.value.iter().chain(of_changes)
+        let change_values = object.spec.changes.iter().flat_map(|change| &change.value);
+        object.spec.value.iter().chain(change_values)
     });
     values
         .any(translate::has_large_number)
-        .then_some(ROUNDED)
+        .then_some(ROUNDING_WARNING)
         .into_iter()
         .collect()
 }
 
 /// Deep JSON is refused before it is parsed.
-fn check_free_form(raw: &RawValue) -> Result<(), Denied> {
-    let outline: Outline<'_> = serde_json::from_str(raw.get()).map_err(|error| Denied::invalid(error.to_string()))?;
-    let free: FreeForm<'_> =
-        serde_json::from_str(outline.spec.get()).map_err(|error| Denied::invalid(format!("spec: {error}")))?;
-    if let Some(value) = free.value {
+fn check_nesting_depth(raw: &RawValue) -> Result<(), Denial> {
+    let object: RawSpec<'_> = serde_json::from_str(raw.get()).map_err(|error| Denial::invalid(error.to_string()))?;
+    let spec: RawSpecValue<'_> =
+        serde_json::from_str(object.spec.get()).map_err(|error| Denial::invalid(format!("spec: {error}")))?;
+    if let Some(value) = spec.value {
         check_depth("spec.value", value.get())?;
     }
     check_object_depth(raw)
 }
 
 /// A manifest may name its author, and nobody else; the rest is written here.
-fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<(), Denied> {
+fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<(), Denial> {
     let Some(given) = given else {
         return Ok(());
     };
     if given.username != user.username {
-        return Err(Denied::forbidden(format!(
+        return Err(Denial::forbidden(format!(
             "spec.requestedBy: it names {}, but you are {}; leave it out, admission writes it",
             given.username, user.username
         )));
     }
     if !given.signature.is_empty() || !given.nonce.is_empty() || !given.key_id.is_empty() {
-        return Err(Denied::forbidden(
+        return Err(Denial::forbidden(
             "spec.requestedBy: stamps are written by admission only; leave it out",
         ));
     }
@@ -128,18 +130,18 @@ fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<()
 }
 
 /// Somebody writes status: stamps each review that is new or changed.
-pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> Answer {
-    let new: Object = parse(present(request.object)?)?;
-    let old: Object = parse(present(request.old_object)?)?;
+pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+    let new: RequestObject = parse(require_object(request.object)?)?;
+    let old: RequestObject = parse(require_object(request.old_object)?)?;
     let mut patch = Vec::new();
     for (index, review) in new.status.reviews.iter().enumerate() {
-        let mut earlier = old.status.reviews.iter();
-        let before = earlier.find(|before| before.reviewer == review.reviewer);
-        if before == Some(review) {
+        let mut old_reviews = old.status.reviews.iter();
+        let previous = old_reviews.find(|previous| previous.reviewer == review.reviewer);
+        if previous == Some(review) {
             continue;
         }
-        let decision = check_review(admission, request, &old, review, before).await?;
-        let statement = statement(admission, request, &old, review, decision).await?;
+        let decision = check_review(admission, request, &old, review, previous).await?;
+        let statement = review_statement(admission, request, &old, review, decision).await?;
         patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
@@ -148,19 +150,19 @@ pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> A
 /// Refuses early what a node would refuse, in words for the reviewer.
 async fn check_review(
     admission: &Admission,
-    request: &Request<'_>,
-    object: &Object,
+    request: &AdmissionRequest<'_>,
+    object: &RequestObject,
     review: &Review,
-    before: Option<&Review>,
-) -> Result<Decision, Denied> {
+    previous: Option<&Review>,
+) -> Result<Decision, Denial> {
     let user = &request.user_info;
-    check_own(review, before, user)?;
-    let decision = translate::decision(&review.decision)?;
-    check_person(object, user, decision)?;
+    check_reviewer(review, previous, user)?;
+    let decision = translate::parse_decision(&review.decision)?;
+    check_separation_of_duties(object, user, decision)?;
     validate("status.reviews", review)?;
-    check_content(object, review)?;
+    check_digest_and_state(object, review)?;
     if matches!(decision, Decision::Approve | Decision::Publish) {
-        check_current(&admission.lookup, (&request.namespace, &request.name), &object.spec).await?;
+        check_matches_latest_edit(&admission.lookup, (&request.namespace, &request.name), &object.spec).await?;
     }
     let config_namespace = &object.spec.namespace_ref.name;
     let target = (
@@ -168,10 +170,10 @@ async fn check_review(
         request.namespace.as_str(),
         config_namespace.as_str(),
     );
-    let is_requesters_right =
+    let is_own_withdraw_or_undo =
         matches!(decision, Decision::Withdraw | Decision::Undo) && requester(object) == Some(user.username.as_str());
-    if !is_requesters_right && !admission.lookup.may(user, "approve", target).await? {
-        return Err(Denied::forbidden(format!(
+    if !is_own_withdraw_or_undo && !admission.lookup.is_authorized(user, "approve", target).await? {
+        return Err(Denial::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
              confignamespaces/{config_namespace} is missing",
             user.username
@@ -180,20 +182,20 @@ async fn check_review(
     Ok(decision)
 }
 
-fn requester(object: &Object) -> Option<&str> {
+fn requester(object: &RequestObject) -> Option<&str> {
     Some(&object.spec.requested_by.as_ref()?.username)
 }
 
-fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<(), Denied> {
+fn check_separation_of_duties(object: &RequestObject, user: &UserInfo, decision: Decision) -> Result<(), Denial> {
     let is_requester = requester(object) == Some(user.username.as_str());
     match decision {
-        Decision::Withdraw if !is_requester => Err(Denied::forbidden("only the requester withdraws a request")),
-        Decision::Approve | Decision::Reject if is_requester => Err(Denied::forbidden(format!(
+        Decision::Withdraw if !is_requester => Err(Denial::forbidden("only the requester withdraws a request")),
+        Decision::Approve | Decision::Reject if is_requester => Err(Denial::forbidden(format!(
             "{} submitted this change; nobody reviews their own request, somebody else must",
             user.username
         ))),
         Decision::Approve | Decision::Reject if object.spec.on_behalf_of.contains(&user.username) => {
-            Err(Denied::forbidden(format!(
+            Err(Denial::forbidden(format!(
                 "this change was made on behalf of {}; nobody reviews a request on their own behalf",
                 user.username
             )))
@@ -204,40 +206,40 @@ fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<
 }
 
 /// A review is of exactly the content that the cluster has accepted, and only while it is open or can be undone.
-fn check_content(object: &Object, review: &Review) -> Result<(), Denied> {
+fn check_digest_and_state(object: &RequestObject, review: &Review) -> Result<(), Denial> {
     let Some(digest) = &object.status.digest else {
-        return Err(Denied::not_yet(
+        return Err(Denial::conflict(
             "the cluster has not accepted this request yet; try again in a moment",
         ));
     };
     if review.reviewed_digest != *digest {
-        return Err(Denied::invalid(format!(
+        return Err(Denial::invalid(format!(
             "status.reviews: reviewedDigest is {}, the request has {digest}",
             review.reviewed_digest
         )));
     }
     if review.decision == "Undo" {
-        return translate::terms::check_undoable(&object.status, super::signer::now()).map_err(Denied::not_yet);
+        return translate::terms::check_undoable(&object.status, super::signer::now()).map_err(Denial::conflict);
     }
     match object.status.state.as_deref() {
-        Some(state @ ("Published" | "Rejected" | "Withdrawn" | "Superseded")) => Err(Denied::not_yet(format!(
+        Some(state @ ("Published" | "Rejected" | "Withdrawn" | "Superseded")) => Err(Denial::conflict(format!(
             "the request is {state}; it can no longer be reviewed"
         ))),
         Some("Approved") => Ok(()),
-        Some(_) | None if review.decision == "Publish" => Err(Denied::not_yet(
+        Some(_) | None if review.decision == "Publish" => Err(Denial::conflict(
             "the request is not approved yet; it can be published once it is",
         )),
         Some(_) | None => Ok(()),
     }
 }
 
-async fn statement(
+async fn review_statement(
     admission: &Admission,
-    request: &Request<'_>,
-    object: &Object,
+    request: &AdmissionRequest<'_>,
+    object: &RequestObject,
     review: &Review,
     decision: Decision,
-) -> Result<ReviewStatement, Denied> {
+) -> Result<ReviewStatement, Denial> {
     let digest = reviewed_digest(review)?;
     let config_namespace = &object.spec.namespace_ref.name;
     let cluster = admission

@@ -13,16 +13,16 @@ use base64::engine::general_purpose::STANDARD;
 
 /// What the API server sends.
 #[derive(Debug, Deserialize)]
-pub struct Review<'a> {
+pub struct AdmissionReview<'a> {
     /// The question.
     #[serde(borrow)]
-    pub request: Request<'a>,
+    pub request: AdmissionRequest<'a>,
 }
 
 /// One question.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Request<'a> {
+pub struct AdmissionRequest<'a> {
     /// Id of the question; the answer carries it.
     pub uid: String,
     /// Which resource.
@@ -75,20 +75,20 @@ pub struct UserInfo {
     pub extra: Option<BTreeMap<String, Vec<String>>>,
 }
 
-/// Status of what [`Denied::not_yet`] refuses.
-const NOT_YET: u16 = 409;
-/// Status of what [`Denied::unable`] refuses.
-const UNABLE: u16 = 500;
+/// Status of what [`Denial::conflict`] refuses.
+const CONFLICT_CODE: u16 = 409;
+/// Status of what [`Denial::internal`] refuses.
+const INTERNAL_ERROR_CODE: u16 = 500;
 
 /// Why a request is refused, in words for the person who made it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Denied {
+pub struct Denial {
     code: u16,
     reason: &'static str,
     message: String,
 }
 
-impl Denied {
+impl Denial {
     fn new(code: u16, reason: &'static str, message: String) -> Self {
         Self { code, reason, message }
     }
@@ -104,22 +104,22 @@ impl Denied {
     }
 
     /// Something that this needs is not there yet; trying again later helps.
-    pub fn not_yet(message: impl Into<String>) -> Self {
-        Self::new(NOT_YET, "Conflict", message.into())
+    pub fn conflict(message: impl Into<String>) -> Self {
+        Self::new(CONFLICT_CODE, "Conflict", message.into())
     }
 
     /// This service could not decide; trying again helps.
-    pub fn unable(message: impl Into<String>) -> Self {
-        Self::new(UNABLE, "InternalError", message.into())
+    pub fn internal(message: impl Into<String>) -> Self {
+        Self::new(INTERNAL_ERROR_CODE, "InternalError", message.into())
     }
 
     /// Whether it says nothing about the request, but of this service at the moment.
-    pub(super) fn is_unable(&self) -> bool {
-        self.code == UNABLE
+    pub(super) fn is_internal(&self) -> bool {
+        self.code == INTERNAL_ERROR_CODE
     }
 
-    pub(super) fn is_not_yet(&self) -> bool {
-        self.code == NOT_YET
+    pub(super) fn is_conflict(&self) -> bool {
+        self.code == CONFLICT_CODE
     }
 
     pub(super) fn status(&self) -> http::StatusCode {
@@ -133,48 +133,48 @@ impl Denied {
 }
 
 /// The object or the old object of a request, which must be there.
-pub(super) fn present(raw: Option<&RawValue>) -> Result<&RawValue, Denied> {
-    raw.ok_or_else(|| Denied::unable("the review has no object"))
+pub(super) fn require_object(raw: Option<&RawValue>) -> Result<&RawValue, Denial> {
+    raw.ok_or_else(|| Denial::internal("the review has no object"))
 }
 
 /// Refuses an object that is too deep to parse, `metadata.managedFields` included.
-pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denied> {
-    const LIMIT: usize = 100;
-    match confman_translate::depth(raw.get().as_bytes()) {
-        deep if deep > LIMIT => Err(Denied::invalid(format!(
-            "the object is nested {deep} levels deep, the limit is {LIMIT}"
+pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
+    const MAX_DEPTH: usize = 100;
+    match confman_translate::nesting_depth(raw.get().as_bytes()) {
+        deep if deep > MAX_DEPTH => Err(Denial::invalid(format!(
+            "the object is nested {deep} levels deep, the limit is {MAX_DEPTH}"
         ))),
         _ => Ok(()),
     }
 }
 
 /// Reads an object; what has the wrong type is named with its field.
-pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denied> {
+pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     let mut text = serde_json::Deserializer::from_str(raw.get());
     serde_path_to_error::deserialize(&mut text).map_err(|error| {
         let (field, cause) = (error.path().to_string(), error.into_inner().to_string());
         // Line and column are those of the API server's text, not of the person's.
         let cause = cause.split(" at line ").next().unwrap_or_default();
-        Denied::invalid(format!("{field}: {cause}"))
+        Denial::invalid(format!("{field}: {cause}"))
     })
 }
 
 /// Refuses `value`, which is at `field` of the object, if it breaks a limit of its type.
-pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denied> {
-    confman_crds::validate(field, value).map_err(Denied::invalid)
+pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denial> {
+    confman_crds::validate(field, value).map_err(Denial::invalid)
 }
 
 /// One operation of a JSON patch (RFC 6902): adds `value` at `path`, or replaces what is there.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Add {
+pub struct PatchOp {
     op: &'static str,
     path: String,
     value: Value,
 }
 
-impl Add {
+impl PatchOp {
     /// Puts `value` at the JSON pointer `path`.
-    pub fn new(path: impl Into<String>, value: Value) -> Self {
+    pub fn set(path: impl Into<String>, value: Value) -> Self {
         Self {
             op: "add",
             path: path.into(),
@@ -183,7 +183,7 @@ impl Add {
     }
 
     /// Removes what is at the JSON pointer `path` instead.
-    pub(super) fn removal(path: String) -> Self {
+    pub(super) fn remove(path: String) -> Self {
         Self {
             op: "remove",
             path,
@@ -193,18 +193,18 @@ impl Add {
 }
 
 /// What comes of a review: additions to the object, or a refusal.
-pub type Answer = Result<Vec<Add>, Denied>;
+pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
 /// The answer as the API server reads it. `kubectl` shows `warnings` to whoever made the object.
-pub(super) fn to_json(uid: &str, answer: &Answer, warnings: &[&str]) -> Value {
-    let response = match answer {
+pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&str]) -> Value {
+    let response = match result {
         Ok(patch) if patch.is_empty() => json!({"uid": uid, "allowed": true, "warnings": warnings}),
         Ok(patch) => {
             let patch = serde_json::to_vec(patch).unwrap_or_default();
             json!({"uid": uid, "allowed": true, "warnings": warnings, "patchType": "JSONPatch",
                 "patch": STANDARD.encode(patch)})
         }
-        Err(Denied { code, reason, message }) => json!({
+        Err(Denial { code, reason, message }) => json!({
             "uid": uid,
             "allowed": false,
             "status": {"code": code, "reason": reason, "message": message}

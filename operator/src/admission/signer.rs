@@ -18,26 +18,26 @@ use serde_json::json;
 use subtle::ConstantTimeEq as _;
 
 use super::clock;
-use super::keys::Keys;
-use super::lookup::Recipient;
-use super::review::{Denied, UserInfo};
+use super::keys::StampKeys;
+use super::lookup::TargetCluster;
+use super::review::{Denial, UserInfo};
 use crate::names::{FIELD_MANAGER, cluster_id};
 use crate::secret;
 use crate::stamp_keys::{NAME, PUBLIC_ENTRY, RETIREMENTS_ENTRY, VOUCHERS_ENTRY};
 
 /// Stands where a signature would, on a dry run.
-const DRY_RUN: &[u8] = b"dry-run";
+const DRY_RUN_SIGNATURE: &[u8] = b"dry-run";
 
 /// Makes and verifies MACs, and signs statements.
 pub struct Signer {
-    keys: RwLock<Keys>,
+    keys: RwLock<StampKeys>,
 }
 
 impl Signer {
     /// The keys in the Secret; makes what is missing. Two replicas that begin together end with the same.
     pub async fn ensure(client: &Client, namespace: &str) -> anyhow::Result<Self> {
         let keys = ensure_keys(client, namespace).await?;
-        publish(client, namespace, &keys).await?;
+        publish_public_keys(client, namespace, &keys).await?;
         Ok(Self {
             keys: RwLock::new(keys),
         })
@@ -58,8 +58,8 @@ impl Signer {
     }
 
     /// When the last key ends: by then nobody's name can be signed, unless another one is made.
-    pub fn end(&self) -> jiff::Timestamp {
-        let end = self.keys.read().ring.end();
+    pub fn expires_at(&self) -> jiff::Timestamp {
+        let end = self.keys.read().ring.expires_at();
         let end = end.and_then(|end| jiff::Timestamp::from_millisecond(end.as_millis()).ok());
         end.unwrap_or_default()
     }
@@ -69,10 +69,10 @@ impl Signer {
     ///
     /// # Errors
     /// When every key has ended, which takes a month in which none could be made: no node would take the stamp.
-    pub fn sign<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denied> {
+    pub fn sign<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let keys = self.keys.read();
         let Some(pair) = keys.current(now()) else {
-            return Err(Denied::unable(
+            return Err(Denial::internal(
                 "the stamp keys of admission have expired and no new one could be created: nothing can be signed. The log of \
                  the admission service says why",
             ));
@@ -81,83 +81,83 @@ impl Signer {
             return Ok(Signed {
                 statement,
                 key_id: pair.public.key_id.clone(),
-                signature: DRY_RUN.to_vec(),
+                signature: DRY_RUN_SIGNATURE.to_vec(),
             });
         }
-        pair.sign(statement).map_err(|error| damaged(&error))
+        pair.sign(statement).map_err(|error| key_error(&error))
     }
 
     /// `statement` with a MAC in place of a signature: what the webhook writes. It proves that the webhook has seen the statement,
     /// and is worthless to nodes.
-    pub fn mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denied> {
+    pub fn mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let signed = self.sign(statement, dry_run)?;
         Ok(if dry_run { signed } else { with_mac(signed) })
     }
 
     /// Verifies the MAC of a stored stamp, or the signature that release 0.1 stored, and gives the stamp signed by the key that it
     /// names. That key may have expired.
-    pub fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denied> {
+    pub fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denial> {
         let (expected, key_id) = (signed_digest(&stored), &stored.key_id);
         let keys = self.keys.read();
         let pair = keys.find(key_id);
-        let pair = pair.ok_or_else(|| Denied::invalid(format!("admission has no stamp key {key_id:?}")))?;
-        let signed = pair.sign(stored.statement).map_err(|error| damaged(&error))?;
+        let pair = pair.ok_or_else(|| Denial::invalid(format!("admission has no stamp key {key_id:?}")))?;
+        let signed = pair.sign(stored.statement).map_err(|error| key_error(&error))?;
         if bool::from(stamp_digest(&signed).as_bytes().as_slice().ct_eq(expected.as_bytes())) {
             return Ok(signed);
         }
-        Err(Denied::invalid(
+        Err(Denial::invalid(
             "the stamp was not written by admission, or was changed since",
         ))
     }
 
     /// Signs a verified stamp again with the current key, because clusters may have retired its own. An expired stamp stays expired.
-    pub(super) fn with_current_key<S: Statement>(&self, verified: Signed<S>) -> Result<Signed<S>, Denied> {
-        let has_ended = self
+    pub(super) fn sign_with_current_key<S: Statement>(&self, verified: Signed<S>) -> Result<Signed<S>, Denial> {
+        let is_expired = self
             .keys
             .read()
             .find(&verified.key_id)
-            .is_none_or(|pair| pair.has_ended(now()));
-        if has_ended {
+            .is_none_or(|pair| pair.is_expired(now()));
+        if is_expired {
             return Ok(verified);
         }
         self.sign(verified.statement, false)
     }
 
     /// What introduces the current keys to a cluster.
-    pub(super) fn vouchers(&self, cluster_id: &ClusterId) -> Result<Vec<Signed<StampKeyStatement>>, Denied> {
+    pub(super) fn vouchers(&self, cluster_id: &ClusterId) -> Result<Vec<Signed<StampKeyStatement>>, Denial> {
         let vouchers = self.keys.read().vouchers(std::slice::from_ref(cluster_id), now());
-        vouchers.map_err(|error| damaged(&error))
+        vouchers.map_err(|error| key_error(&error))
     }
 }
 
-fn damaged(error: &anyhow::Error) -> Denied {
-    Denied::unable(format!("{error:#}"))
+fn key_error(error: &anyhow::Error) -> Denial {
+    Denial::internal(format!("{error:#}"))
 }
 
 /// The keys as they should be now, read from the Secret and written where they were not so.
-async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<Keys> {
+async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<StampKeys> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
     let found = api.get_opt(NAME).await.context("read the Secret")?;
     let data = found.as_ref().map(|secret| secret.data.clone().unwrap_or_default());
-    let keys = data.as_ref().map(Keys::parse).transpose()?.unwrap_or_default();
+    let keys = data.as_ref().map(StampKeys::parse).transpose()?.unwrap_or_default();
     let time = jiff::Timestamp::now();
-    let Some(renewed) = keys.renewed(Timestamp::from_millis(time.as_millisecond()))? else {
+    let Some(renewed) = keys.rotate(Timestamp::from_millis(time.as_millisecond()))? else {
         return Ok(keys);
     };
-    clock::confirm(client, time).await?;
+    clock::check_against_api_server(client, time).await?;
     let mut data = data.unwrap_or_default();
-    data.extend(renewed.entries()?);
+    data.extend(renewed.to_secret_entries()?);
     let written = secret::write(&api, NAME, found, data).await;
     if written.context("write the Secret")?.is_none() {
         // Of two replicas one writes, and the other takes what that one has made.
-        return Keys::parse(&api.get(NAME).await?.data.unwrap_or_default());
+        return StampKeys::parse(&api.get(NAME).await?.data.unwrap_or_default());
     }
     tracing::info!("a stamp key was created or has expired");
     Ok(renewed)
 }
 
 /// Writes the public halves where the operator finds them, and what they say of each other for the clusters that are there.
-async fn publish(client: &Client, namespace: &str, keys: &Keys) -> anyhow::Result<()> {
+async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys) -> anyhow::Result<()> {
     let clusters = Api::<ConfmanCluster>::all(client.clone())
         .list(&ListParams::default())
         .await;
@@ -196,9 +196,9 @@ async fn publish(client: &Client, namespace: &str, keys: &Keys) -> anyhow::Resul
 }
 
 /// A user as a stamp for `cluster` carries it: with the groups that count there, sorted.
-pub(super) fn stamped_user(user: &UserInfo, cluster: &Recipient) -> Result<StampedUser, Denied> {
-    let patterns = &cluster.groups;
-    let counts = |group: &&String| {
+pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<StampedUser, Denial> {
+    let patterns = &cluster.group_patterns;
+    let is_relevant = |group: &&String| {
         let group_subject = Principal::group(group);
         // Such as one with a very long name: no role can be given to it, so it gives no right.
         if !group_subject.round_trips() {
@@ -211,11 +211,11 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &Recipient) -> Result<Stamp
             patterns.iter().any(|pattern| glob_matches(pattern, &subject))
         }
     };
-    let groups: BTreeSet<_> = user.groups.iter().filter(counts).cloned().collect();
+    let groups: BTreeSet<_> = user.groups.iter().filter(is_relevant).cloned().collect();
     let most = StampedUser::max_groups(cluster.version);
     if groups.len() > most {
-        let (count, (namespace, name)) = (groups.len(), &cluster.object);
-        return Err(Denied::forbidden(format!(
+        let (count, (namespace, name)) = (groups.len(), &cluster.namespaced_name);
+        return Err(Denial::forbidden(format!(
             "you are in {count} groups that count in ConfmanCluster {name}, and a stamp carries at most {most}. Whoever governs that \
              cluster can name those that roles are given to, in spec.identity.groups: kubectl -n {namespace} edit confmancluster {name}"
         )));
@@ -228,9 +228,9 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &Recipient) -> Result<Stamp
 }
 
 /// Makes a stamp usable once.
-pub(super) fn nonce() -> Result<String, Denied> {
+pub(super) fn nonce() -> Result<String, Denial> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|_| Denied::unable("admission has no randomness; try again"))?;
+    getrandom::fill(&mut bytes).map_err(|_| Denial::internal("admission has no randomness; try again"))?;
     Ok(hex::encode(bytes))
 }
 
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stamp_carries_the_groups_that_count_in_its_cluster() {
+    fn stamp_includes_only_groups_matching_cluster_patterns() {
         let mut groups: Vec<_> = (0..70).map(|number| format!("everyone-{number}")).collect();
         groups.extend(["team-a", "arn:x/team-b", "system:authenticated"].map(str::to_owned));
         let stamped = |groups: &[String], patterns: &[&str]| {
@@ -255,10 +255,10 @@ mod tests {
                 groups: groups.to_vec(),
                 ..UserInfo::default()
             };
-            let cluster = Recipient {
+            let cluster = TargetCluster {
                 id: ClusterId::parse("cluster-1").expect("an id"),
-                object: ("config".to_owned(), "demo".to_owned()),
-                groups: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
+                namespaced_name: ("config".to_owned(), "demo".to_owned()),
+                group_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
                 version: 1,
             };
             stamped_user(&user, &cluster).map(|user| user.groups)
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_key_that_holds_nothing_is_signed_and_the_reason_is_said() {
+    fn signing_fails_when_all_keys_have_expired() {
         let statement = || StampKeyStatement {
             cluster_id: ClusterId::parse("3a5e2a0e-6a0e-4a59-9c53-d2b7b3a0c001").expect("an id"),
             key: StampKey {
@@ -292,31 +292,31 @@ mod tests {
                 not_after: now(),
             },
         };
-        let signer = |keys: Keys| Signer {
+        let signer = |keys: StampKeys| Signer {
             keys: RwLock::new(keys),
         };
         let long_ago = Timestamp::from_millis(0);
-        let ended = Keys::default()
-            .renewed(long_ago)
+        let expired = StampKeys::default()
+            .rotate(long_ago)
             .expect("randomness is there")
             .expect("new");
         for dry_run in [false, true] {
-            let denied = signer(ended.clone())
+            let denied = signer(expired.clone())
                 .sign(statement(), dry_run)
                 .expect_err("it has ended");
             assert!(denied.message().contains("stamp keys of admission have expired"));
         }
-        let good = ended
-            .renewed(now())
+        let good = expired
+            .rotate(now())
             .expect("randomness is there")
             .expect("it has ended");
-        let answer = signer(good).sign(statement(), false).expect("it has not ended");
-        assert_eq!(answer.signature.len(), 64);
+        let signed = signer(good).sign(statement(), false).expect("it has not ended");
+        assert_eq!(signed.signature.len(), 64);
     }
 
     #[test]
-    fn a_mac_is_no_signature_and_yields_the_same_one_after_its_key_has_expired() {
-        let old = Keys::default().renewed(Timestamp::from_millis(0));
+    fn mac_yields_original_signature_after_key_expiry() {
+        let old = StampKeys::default().rotate(Timestamp::from_millis(0));
         let old = old.expect("randomness").expect("a first key");
         let pair = &old.ring.pairs[0];
         let cluster_id = ClusterId::parse("cluster-1").expect("an id");
@@ -324,11 +324,11 @@ mod tests {
         let stored = with_mac(stamp.clone());
         assert!(stored.verify(&pair.public).is_err());
         let signer = Signer {
-            keys: RwLock::new(old.renewed(now()).expect("randomness").expect("a new key")),
+            keys: RwLock::new(old.rotate(now()).expect("randomness").expect("a new key")),
         };
         assert_eq!(signer.verify_mac(stored.clone()), Ok(stamp.clone()));
         assert_eq!(
-            signer.with_current_key(stamp.clone()),
+            signer.sign_with_current_key(stamp.clone()),
             Ok(stamp.clone()),
             "it stays expired"
         );

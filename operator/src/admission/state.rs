@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::lookup::Lookup;
 use super::metrics::Metrics;
-use super::review::Denied;
+use super::review::Denial;
 use super::signer::Signer;
-use crate::runtime::guards::Guards;
+use crate::runtime::guards::AdmissionGuards;
 
 /// What every review works with.
 #[derive(Clone)]
@@ -18,14 +18,14 @@ pub struct Admission {
     /// Counts them.
     pub metrics: Metrics,
     /// Whether the policies, the webhook and the CRD rules are as installed.
-    pub guards: Guards,
+    pub guards: AdmissionGuards,
 }
 
 impl Admission {
     /// Fails unless the guards were intact at the last check, and cover `kubernetes_namespace`. Call it before signing anything
     /// that is stored there: without them, a stored statement proves nothing about its author.
-    pub fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denied> {
-        let wrong = self.guards.wrong_in(kubernetes_namespace);
-        wrong.map_or(Ok(()), |wrong| Err(Denied::unable(wrong)))
+    pub fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
+        let violation = self.guards.violation_in(kubernetes_namespace);
+        violation.map_or(Ok(()), |violation| Err(Denial::internal(violation)))
     }
 }

@@ -9,21 +9,21 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PublishReq
 use confman_translate as translate;
 use kube::ResourceExt;
 
-use super::config_set::check_current;
+use super::config_set::check_matches_latest_edit;
 use super::governance::annotation_text;
-use super::review::Denied;
+use super::review::Denial;
 use super::state::Admission;
-use crate::names::first_uid;
+use crate::names::original_uid;
 use crate::signing_api::{SignRequest, SignResponse};
 
 /// A stored stamp that matches the object that holds it.
-enum Stamp {
+enum StoredStamp {
     Requester(Signed<RequesterStatement>),
     Review(Signed<ReviewStatement>),
     Governance(Signed<GovernanceStatement>),
 }
 
-impl Stamp {
+impl StoredStamp {
     /// Whether it brings a request closer to being published.
     fn advances_request(&self) -> bool {
         match self {
@@ -35,11 +35,11 @@ impl Stamp {
 }
 
 /// Signs the stamp that `request` names.
-pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result<SignResponse, Denied> {
+pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result<SignResponse, Denial> {
     // One answer for a missing object and a missing stamp: the caller may have no right to know which it is.
-    let stamp = find(admission, request).await?;
+    let stamp = find_stamp(admission, request).await?;
     let stamp =
-        stamp.ok_or_else(|| Denied::not_yet("Kubernetes has not stored this stamp, or it has been replaced"))?;
+        stamp.ok_or_else(|| Denial::conflict("Kubernetes has not stored this stamp, or it has been replaced"))?;
     admission.check_guards(&request.namespace)?;
     let signer = &admission.signer;
     let respond = |cluster_id: &ClusterId, key_id, signature| {
@@ -50,100 +50,107 @@ pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result
         })
     };
     match stamp {
-        Stamp::Requester(stored) => {
-            let stamp = signer.with_current_key(signer.verify_mac(stored)?)?;
+        StoredStamp::Requester(stored) => {
+            let stamp = signer.sign_with_current_key(signer.verify_mac(stored)?)?;
             respond(&stamp.statement.cluster_id, stamp.key_id, stamp.signature)
         }
-        Stamp::Review(stored) => {
-            let stamp = signer.with_current_key(signer.verify_mac(stored)?)?;
+        StoredStamp::Review(stored) => {
+            let stamp = signer.sign_with_current_key(signer.verify_mac(stored)?)?;
             respond(&stamp.statement.cluster_id, stamp.key_id, stamp.signature)
         }
         // Always by its own key: the next governance stamp names this very signature.
-        Stamp::Governance(stored) => {
+        StoredStamp::Governance(stored) => {
             let stamp = signer.verify_mac(stored)?;
             respond(&stamp.statement.cluster_id, stamp.key_id, stamp.signature)
         }
     }
 }
 
-async fn find(admission: &Admission, request: &SignRequest) -> Result<Option<Stamp>, Denied> {
+async fn find_stamp(admission: &Admission, request: &SignRequest) -> Result<Option<StoredStamp>, Denial> {
     let (lookup, namespace, name, mac) = (&admission.lookup, &request.namespace, &request.name, &request.mac);
     let found = match request.resource.as_str() {
-        "publishrequests" => match lookup.stored::<PublishRequest>(namespace, name).await? {
+        "publishrequests" => match lookup.get_object::<PublishRequest>(namespace, name).await? {
             Some(object) => {
-                let stamp = in_request(&object, mac)?;
-                if stamp.as_ref().is_some_and(Stamp::advances_request) {
-                    check_current(lookup, (namespace, name), &object.spec).await?;
+                let stamp = find_in_request(&object, mac)?;
+                if stamp.as_ref().is_some_and(StoredStamp::advances_request) {
+                    check_matches_latest_edit(lookup, (namespace, name), &object.spec).await?;
                 }
                 Some(Ok(stamp))
             }
             None => None,
         },
         "confignamespaces" => lookup
-            .stored(namespace, name)
+            .get_object(namespace, name)
             .await?
-            .map(|object| in_namespace(&object, mac)),
+            .map(|object| find_in_namespace(&object, mac)),
         "confmanclusters" => lookup
-            .stored(namespace, name)
+            .get_object(namespace, name)
             .await?
-            .map(|object| in_cluster(&object, mac)),
+            .map(|object| find_in_cluster(&object, mac)),
         _ => None,
     };
     found.unwrap_or(Ok(None))
 }
 
-fn in_request(object: &PublishRequest, mac: &[u8]) -> Result<Option<Stamp>, Denied> {
+fn find_in_request(object: &PublishRequest, mac: &[u8]) -> Result<Option<StoredStamp>, Denial> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let requester = object.spec.requested_by.as_ref();
     let requester = requester.and_then(|by| translate::requester_stamp(by, &namespace, &name).ok());
     if let Some(stamp) = requester.filter(|stamp| stamp.signature == mac) {
         let digest = spec_digest(&translate::request_spec(&object.spec)?);
-        ensure(stamp.statement.spec_digest == digest, "another spec")?;
-        return Ok(Some(Stamp::Requester(stamp)));
+        ensure_stamp_matches(stamp.statement.spec_digest == digest, "another spec")?;
+        return Ok(Some(StoredStamp::Requester(stamp)));
     }
     let reviews = object.status.iter().flat_map(|status| &status.reviews);
-    review(reviews, &object.uid().unwrap_or_default(), mac)
+    find_review_stamp(reviews, &object.uid().unwrap_or_default(), mac)
 }
 
-fn in_namespace(object: &ConfigNamespace, mac: &[u8]) -> Result<Option<Stamp>, Denied> {
-    if let Some(stamp) = governance(object, mac)? {
+fn find_in_namespace(object: &ConfigNamespace, mac: &[u8]) -> Result<Option<StoredStamp>, Denial> {
+    if let Some(stamp) = find_governance_stamp(object, mac)? {
         let (statement, spec) = (&stamp.statement, &object.spec);
-        ensure(statement.path == translate::path(spec)?, "another path")?;
+        ensure_stamp_matches(statement.path == translate::namespace_path(spec)?, "another path")?;
         let digest = translate::governance_digest(spec)?;
-        ensure(statement.governance_digest == digest, "other governance fields")?;
-        return Ok(Some(Stamp::Governance(stamp)));
+        ensure_stamp_matches(statement.governance_digest == digest, "other governance fields")?;
+        return Ok(Some(StoredStamp::Governance(stamp)));
     }
     let reviews = object.status.iter().flat_map(|status| &status.reviews);
-    review(reviews, &object.uid().unwrap_or_default(), mac)
+    find_review_stamp(reviews, &object.uid().unwrap_or_default(), mac)
 }
 
-fn in_cluster(object: &ConfmanCluster, mac: &[u8]) -> Result<Option<Stamp>, Denied> {
-    if let Some(stamp) = governance(object, mac)? {
-        ensure(stamp.statement.path == NamespacePath::root(), "another path")?;
+fn find_in_cluster(object: &ConfmanCluster, mac: &[u8]) -> Result<Option<StoredStamp>, Denial> {
+    if let Some(stamp) = find_governance_stamp(object, mac)? {
+        ensure_stamp_matches(stamp.statement.path == NamespacePath::root(), "another path")?;
         let digest = translate::cluster_governance(&object.spec)?.digest();
-        ensure(stamp.statement.governance_digest == digest, "other governance fields")?;
-        return Ok(Some(Stamp::Governance(stamp)));
+        ensure_stamp_matches(stamp.statement.governance_digest == digest, "other governance fields")?;
+        return Ok(Some(StoredStamp::Governance(stamp)));
     }
     let reviews = object.status.iter().flat_map(|status| &status.reviews);
-    review(reviews, &first_uid(object), mac)
+    find_review_stamp(reviews, &original_uid(object), mac)
 }
 
-fn governance(object: &impl ResourceExt, mac: &[u8]) -> Result<Option<Signed<GovernanceStatement>>, Denied> {
+fn find_governance_stamp(object: &impl ResourceExt, mac: &[u8]) -> Result<Option<Signed<GovernanceStatement>>, Denial> {
     let annotations = object.annotations();
     let Some(stamp) = translate::mac::governance_stamp(annotations).filter(|stamp| stamp.signature == mac) else {
         return Ok(None);
     };
     // In another spelling, the policy may have read another author than the parser does.
     if annotations.get(GOVERNANCE_STAMP) != Some(&annotation_text(&stamp)) {
-        return Err(Denied::invalid("the stamp is not in the form that admission writes"));
+        return Err(Denial::invalid("the stamp is not in the form that admission writes"));
     }
     let statement = &stamp.statement;
-    let is_here = object.namespace().as_ref() == Some(&statement.kubernetes_namespace);
-    ensure(is_here && statement.name == object.name_any(), "another object")?;
+    let is_same_namespace = object.namespace().as_ref() == Some(&statement.kubernetes_namespace);
+    ensure_stamp_matches(
+        is_same_namespace && statement.name == object.name_any(),
+        "another object",
+    )?;
     Ok(Some(stamp))
 }
 
-fn review<'a>(mut reviews: impl Iterator<Item = &'a Review>, uid: &str, mac: &[u8]) -> Result<Option<Stamp>, Denied> {
+fn find_review_stamp<'a>(
+    mut reviews: impl Iterator<Item = &'a Review>,
+    uid: &str,
+    mac: &[u8],
+) -> Result<Option<StoredStamp>, Denial> {
     let found = reviews.find_map(|review| {
         let stamp = translate::signed_review(review, review.stamp.as_ref()?).ok()?;
         (stamp.signature == mac).then_some((review, stamp))
@@ -151,14 +158,14 @@ fn review<'a>(mut reviews: impl Iterator<Item = &'a Review>, uid: &str, mac: &[u
     let Some((review, stamp)) = found else {
         return Ok(None);
     };
-    ensure(stamp.statement.user.username == review.reviewer, "another reviewer")?;
-    ensure(stamp.statement.object_uid == uid, "another object")?;
-    Ok(Some(Stamp::Review(stamp)))
+    ensure_stamp_matches(stamp.statement.user.username == review.reviewer, "another reviewer")?;
+    ensure_stamp_matches(stamp.statement.object_uid == uid, "another object")?;
+    Ok(Some(StoredStamp::Review(stamp)))
 }
 
-fn ensure(matches: bool, otherwise: &str) -> Result<(), Denied> {
+fn ensure_stamp_matches(matches: bool, otherwise: &str) -> Result<(), Denial> {
     if matches {
         return Ok(());
     }
-    Err(Denied::invalid(format!("the stamp was made for {otherwise}")))
+    Err(Denial::invalid(format!("the stamp was made for {otherwise}")))
 }

@@ -9,7 +9,7 @@ use kube::{Api, Client};
 use serde_json::json;
 
 /// Writes `ca_pem` into every webhook of the configuration `name` that has another.
-pub(super) async fn write_ca(client: &Client, name: &str, ca_pem: String) -> anyhow::Result<()> {
+pub(super) async fn inject_ca_bundle(client: &Client, name: &str, ca_pem: String) -> anyhow::Result<()> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let configuration = api
         .get_opt(name)

@@ -15,27 +15,28 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 
 use super::args::CheckArgs;
+pub use crate::compat::in_cli_check::*;
 use crate::error::with_causes;
 use crate::runtime::lease;
 use crate::stamp_keys;
 
 /// An operator that has just ended is replaced within 15 s, and a Service may answer a moment later than its pods do.
-const PATIENCE: Duration = Duration::from_secs(30);
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Something that must be so, and why it is not.
-pub type Finding = (&'static str, Result<(), String>);
+pub type CheckResult = (&'static str, Result<(), String>);
 
 /// Looks at everything that is installed in `namespace`, for `patience` each where it is not as it must be; three findings.
-pub async fn check(client: &Client, namespace: &str, patience: Duration) -> [Finding; 3] {
-    let before = renewed(client, namespace).await;
-    let looks = (
-        patiently(patience, async || admission(client, namespace).await),
-        patiently(patience, async || policies(client, namespace).await),
-        patiently(patience, async || operator(client, namespace, &before).await),
+pub async fn check(client: &Client, namespace: &str, timeout: Duration) -> [CheckResult; 3] {
+    let before = lease_renew_time(client, namespace).await;
+    let checks = (
+        retry_until_ok(timeout, async || check_webhook(client, namespace).await),
+        retry_until_ok(timeout, async || check_policies(client, namespace).await),
+        retry_until_ok(timeout, async || check_leader(client, namespace, &before).await),
     );
-    let (admission, policies, operator) = tokio::join!(looks.0, looks.1, looks.2);
+    let (admission, policies, operator) = tokio::join!(checks.0, checks.1, checks.2);
     [
         ("admission answers the API server", admission),
         ("the policies are in force", policies),
@@ -43,12 +44,12 @@ pub async fn check(client: &Client, namespace: &str, patience: Duration) -> [Fin
     ]
 }
 
-async fn patiently(patience: Duration, look: impl AsyncFn() -> Result<(), String>) -> Result<(), String> {
+async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(), String>) -> Result<(), String> {
     let started = Instant::now();
     loop {
-        match look().await {
-            Err(_) if started.elapsed() < patience => tokio::time::sleep(LOOK_AGAIN).await,
-            found => return found,
+        match attempt().await {
+            Err(_) if started.elapsed() < timeout => tokio::time::sleep(RETRY_INTERVAL).await,
+            result => return result,
         }
     }
 }
@@ -71,23 +72,23 @@ pub async fn run(namespace: &str) -> anyhow::Result<()> {
 /// When one of the findings is bad.
 pub async fn run_with(args: &CheckArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
-    let mut findings = Vec::from(Box::pin(check(&client, &args.namespace, PATIENCE)).await);
+    let mut results = Vec::from(Box::pin(check(&client, &args.namespace, CHECK_TIMEOUT)).await);
     if let Some(address) = &args.expect_blocked {
         // A new pod's traffic may pass until the network plugin has caught up.
-        let found = patiently(PATIENCE, async || blocked(address).await).await;
-        findings.push(("the network policy closes admission's port", found));
+        let result = retry_until_ok(CHECK_TIMEOUT, async || check_port_blocked(address).await).await;
+        results.push(("the network policy closes admission's port", result));
     }
-    let lines = findings.iter().map(|(what, found)| match found {
+    let lines = results.iter().map(|(what, result)| match result {
         Ok(()) => format!("ok      {what}\n"),
         Err(why) => format!("FAILED  {what}: {why}\n"),
     });
     std::io::Write::write_all(&mut std::io::stdout(), lines.collect::<Vec<_>>().concat().as_bytes())?;
-    anyhow::ensure!(findings.iter().all(|(_, found)| found.is_ok()), "not everything works");
+    anyhow::ensure!(results.iter().all(|(_, result)| result.is_ok()), "not everything works");
     Ok(())
 }
 
 /// Network plugins drop or reject what a policy forbids. That admission listens is a finding of its own.
-async fn blocked(address: &str) -> Result<(), String> {
+async fn check_port_blocked(address: &str) -> Result<(), String> {
     let resolved = tokio::net::lookup_host(address).await;
     for socket in resolved.map_err(|error| format!("resolve {address}: {error}"))? {
         if let Ok(Ok(_)) = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(socket)).await {
@@ -101,35 +102,35 @@ async fn blocked(address: &str) -> Result<(), String> {
 }
 
 /// A request without a name: only admission refuses it.
-async fn admission(client: &Client, namespace: &str) -> Result<(), String> {
+async fn check_webhook(client: &Client, namespace: &str) -> Result<(), String> {
     let request = json!({"metadata": {"generateName": "confman-check-"},
         "spec": {"namespaceRef": {"name": "confman-check"}, "key": "check", "operation": "Put", "text": "check"}});
-    let refusal = refusal::<PublishRequest>(client, namespace, request).await?;
-    let answered = refusal.contains("admission webhook") && refusal.contains("denied the request");
-    if answered { Ok(()) } else { Err(refusal) }
+    let denial = expect_denial::<PublishRequest>(client, namespace, request).await?;
+    let is_from_webhook = denial.contains("admission webhook") && denial.contains("denied the request");
+    if is_from_webhook { Ok(()) } else { Err(denial) }
 }
 
 /// The ConfigMap of public stamp keys may be written by admission only, and this is not admission.
-async fn policies(client: &Client, namespace: &str) -> Result<(), String> {
+async fn check_policies(client: &Client, namespace: &str) -> Result<(), String> {
     let keys = json!({"metadata": {"name": stamp_keys::NAME}});
-    let refusal = refusal::<ConfigMap>(client, namespace, keys).await?;
-    let refused = refusal.contains("ValidatingAdmissionPolicy");
-    if refused { Ok(()) } else { Err(refusal) }
+    let denial = expect_denial::<ConfigMap>(client, namespace, keys).await?;
+    let is_from_policy = denial.contains("ValidatingAdmissionPolicy");
+    if is_from_policy { Ok(()) } else { Err(denial) }
 }
 
 /// What the API server says against an object, which it would not store anyway.
-async fn refusal<K>(client: &Client, namespace: &str, object: Value) -> Result<String, String>
+async fn expect_denial<K>(client: &Client, namespace: &str, object: Value) -> Result<String, String>
 where
     K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
     K: Clone + Debug + DeserializeOwned + Serialize,
 {
     let object: K = serde_json::from_value(object).map_err(|error| error.to_string())?;
-    let only_try = PostParams {
+    let params = PostParams {
         dry_run: true,
         ..PostParams::default()
     };
     match Api::<K>::namespaced(client.clone(), namespace)
-        .create(&only_try, &object)
+        .create(&params, &object)
         .await
     {
         Err(kube::Error::Api(status)) => Ok(status.message),
@@ -139,8 +140,8 @@ where
 }
 
 /// Who leads renews the Lease all the time.
-async fn operator(client: &Client, namespace: &str, before: &Renewed) -> Result<(), String> {
-    let now = renewed(client, namespace).await;
+async fn check_leader(client: &Client, namespace: &str, before: &LeaseRenewTime) -> Result<(), String> {
+    let now = lease_renew_time(client, namespace).await;
     if now.as_ref().is_ok_and(Option::is_some) && now != *before {
         return Ok(());
     }
@@ -148,9 +149,9 @@ async fn operator(client: &Client, namespace: &str, before: &Renewed) -> Result<
 }
 
 /// When the Lease was renewed last, if there is one.
-type Renewed = Result<Option<MicroTime>, String>;
+type LeaseRenewTime = Result<Option<MicroTime>, String>;
 
-async fn renewed(client: &Client, namespace: &str) -> Renewed {
+async fn lease_renew_time(client: &Client, namespace: &str) -> LeaseRenewTime {
     let api = Api::<Lease>::namespaced(client.clone(), namespace);
     let found = api.get_opt(lease::NAME).await.map_err(|error| with_causes(&error))?;
     Ok(found.and_then(|lease| lease.spec?.renew_time))
@@ -161,17 +162,21 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_port_counts_as_blocked_only_if_it_takes_no_connection() {
+    async fn port_is_blocked_only_if_connection_fails() {
         let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
         socket.bind(([127, 0, 0, 1], 0).into()).expect("a free port");
         let address = socket.local_addr().expect("it is bound").to_string();
-        assert_eq!(blocked(&address).await, Ok(()));
+        assert_eq!(check_port_blocked(&address).await, Ok(()));
         let _listener = socket.listen(1).expect("it listens");
         assert!(
-            blocked(&address)
+            check_port_blocked(&address)
                 .await
                 .is_err_and(|why| why.contains("does not enforce"))
         );
-        assert!(blocked("no-port").await.is_err_and(|why| why.starts_with("resolve")));
+        assert!(
+            check_port_blocked("no-port")
+                .await
+                .is_err_and(|why| why.starts_with("resolve"))
+        );
     }
 }

@@ -1,7 +1,6 @@
 //! `ConfmanCluster`: Services, StatefulSet and Secrets, one bootstrap, and what the nodes say in status.
 
 mod backup;
-mod blocked;
 mod execute;
 pub mod governance;
 mod identity;
@@ -9,6 +8,7 @@ mod image;
 mod members;
 mod model;
 mod observe;
+mod permanent_errors;
 mod plan;
 mod resources;
 mod status;
@@ -23,38 +23,39 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::model::Standing;
+use self::model::ClusterPhase;
 use self::plan::recovery;
+pub use crate::compat::in_controllers_cluster::*;
 use crate::error::{Error, with_causes};
-use crate::runtime::context::{Context, Happened};
+use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::watches;
-use crate::telemetry::metrics::Kind;
+use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 4;
 /// Leaders change without an event in Kubernetes.
-const WHILE_SERVING: Duration = Duration::from_secs(5);
-const WHILE_RECOVERING: Duration = Duration::from_secs(2);
+const READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
+const NOT_READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(2);
 /// Nodes come, go or restart without an event in Kubernetes.
-const WHILE_CHANGING: Duration = Duration::from_secs(1);
+const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
 /// Somebody has to do something elsewhere, and nothing tells when they have.
-const WHILE_STALLED: Duration = Duration::from_secs(5);
+const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The watch of clusters.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
-    Controller::new(context.watched::<ConfmanCluster>(client), watches::config())
-        .owns(context.watched::<StatefulSet>(client), watches::config())
-        .trigger_backoff(watches::Pause)
+    Controller::new(context.watched_api::<ConfmanCluster>(client), watches::config())
+        .owns(context.watched_api::<StatefulSet>(client), watches::config())
+        .trigger_backoff(watches::ConstantBackoff)
 }
 
 /// Reconciles clusters until `stop`.
-pub async fn control(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
+pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
     controller
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, failed, Arc::clone(&context))
+        .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
             if let Err(error) = result {
-                context.forget_gone(&error);
+                context.evict_if_not_found(&error);
                 tracing::debug!(error = with_causes(&error), "the controller of clusters");
             }
         })
@@ -62,17 +63,19 @@ pub async fn control(controller: Controller<ConfmanCluster>, context: Arc<Contex
 }
 
 async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Result<Action, Error> {
-    let work = Box::pin(reconcile_one(&cluster, &context));
-    let result = context.look((Kind::ConfmanCluster, cluster.as_ref()), work).await;
+    let work = Box::pin(reconcile_cluster(&cluster, &context));
+    let result = context
+        .record_reconcile((ControllerKind::ConfmanCluster, cluster.as_ref()), work)
+        .await;
     let Err(error) = result else {
-        context.backoffs.succeeded(&cluster.uid().unwrap_or_default());
+        context.backoffs.reset(&cluster.uid().unwrap_or_default());
         return result;
     };
-    let Some((reason, message)) = blocked::blocked(&error, &cluster, &context.namespace) else {
-        context.tell_failure(cluster.as_ref(), &error).await;
+    let Some((reason, message)) = permanent_errors::stall_reason(&error, &cluster, &context.namespace) else {
+        context.publish_failure_event(cluster.as_ref(), &error).await;
         return Err(error);
     };
-    let status = status::blocked(&cluster, (reason, &message), &crate::runtime::conditions::now());
+    let status = status::stalled_status(&cluster, (reason, &message), &crate::runtime::conditions::now());
     if cluster.status.as_ref() != Some(&status) {
         tracing::warn!(
             cluster = cluster.name_any(),
@@ -81,51 +84,55 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
         );
     }
     status::write(&cluster, &status, &context).await?;
-    Ok(Action::requeue(WHILE_STALLED))
+    Ok(Action::requeue(STALLED_REQUEUE_INTERVAL))
 }
 
-async fn reconcile_one(cluster: &ConfmanCluster, context: &Context) -> Result<Action, Error> {
+async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Result<Action, Error> {
     let observed = Box::pin(observe::observe(cluster, context)).await?;
     let plan = plan::plan(&observed);
-    let done = execute::execute(&plan, &observed, context).await?;
-    backup::take_if_wanted(&observed, context).await;
-    let governed = governance::govern(&observed, context).await;
-    let status = status::status(
+    let result = execute::execute(&plan, &observed, context).await?;
+    backup::start_if_requested(&observed, context).await;
+    let governance_result = governance::reconcile_governance(&observed, context).await;
+    let status = status::compute_status(
         &observed,
         &plan,
-        (&done, governed.as_ref()),
+        (&result, governance_result.as_ref()),
         &crate::runtime::conditions::now(),
     );
     status::write(cluster, &status, context).await?;
-    if done.initialised {
-        context.tell(cluster, bootstrapped(cluster)).await;
+    if result.initialised {
+        context.publish_event(cluster, bootstrapped_event(cluster)).await;
     }
-    for happened in done
-        .happened
+    for event in result
+        .events
         .into_iter()
-        .chain(recovery::newly_refused(cluster, &status))
-        .chain(governed.iter().flat_map(|governed| governed.news(cluster)))
+        .chain(recovery::rejection_event(cluster, &status))
+        .chain(
+            governance_result
+                .iter()
+                .flat_map(|governance_result| governance_result.new_events(cluster)),
+        )
     {
-        context.tell(cluster, happened).await;
+        context.publish_event(cluster, event).await;
     }
-    if done.stuck.is_some() {
-        return Ok(Action::requeue(WHILE_STALLED));
+    if result.stalled.is_some() {
+        return Ok(Action::requeue(STALLED_REQUEUE_INTERVAL));
     }
     let is_ready = crate::runtime::conditions::is_true(&status.conditions, "Ready");
-    Ok(Action::requeue(match plan.standing {
-        Standing::Deleting => {
+    Ok(Action::requeue(match plan.phase {
+        ClusterPhase::Deleting => {
             context.forget(&observed.uid());
             return Ok(Action::await_change());
         }
-        Standing::Stalled(..) | Standing::Forming("StampKeysMissing", _) => WHILE_STALLED,
-        Standing::Exists | Standing::Paused if is_ready => WHILE_SERVING,
-        Standing::Exists | Standing::Paused => WHILE_RECOVERING,
-        Standing::Forming(..) | Standing::Changing(..) => WHILE_CHANGING,
+        ClusterPhase::Stalled(..) | ClusterPhase::Forming("StampKeysMissing", _) => STALLED_REQUEUE_INTERVAL,
+        ClusterPhase::Exists | ClusterPhase::Paused if is_ready => READY_REQUEUE_INTERVAL,
+        ClusterPhase::Exists | ClusterPhase::Paused => NOT_READY_REQUEUE_INTERVAL,
+        ClusterPhase::Forming(..) | ClusterPhase::Changing(..) => CHANGING_REQUEUE_INTERVAL,
     }))
 }
 
-fn bootstrapped(cluster: &ConfmanCluster) -> Happened {
-    Happened {
+fn bootstrapped_event(cluster: &ConfmanCluster) -> EventSpec {
+    EventSpec {
         is_warning: false,
         reason: "Bootstrapped".to_owned(),
         action: "Bootstrap".to_owned(),
@@ -137,8 +144,10 @@ fn bootstrapped(cluster: &ConfmanCluster) -> Happened {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
-fn failed(cluster: Arc<ConfmanCluster>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context.backoffs.failed_by(error, &cluster.uid().unwrap_or_default());
+fn error_policy(cluster: Arc<ConfmanCluster>, error: &Error, context: Arc<Context>) -> Action {
+    let delay = context
+        .backoffs
+        .next_error_delay(error, &cluster.uid().unwrap_or_default());
     tracing::warn!(
         cluster = cluster.name_any(),
         error = with_causes(error),

@@ -16,28 +16,29 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::model::Stage;
+use self::model::EditState;
+pub use crate::compat::in_controllers_config_set::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
 use crate::runtime::{conditions, patch, watches};
-use crate::telemetry::metrics::Kind;
+use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 4;
-const RESYNC: Duration = Duration::from_mins(5);
+const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Objects in one page of a list: each may have 1 MiB of values.
-const PAGE: u32 = 10;
+const LIST_PAGE_SIZE: u32 = 10;
 
 /// The watch of `ConfigSet`s.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
-    let config = watches::config().page_size(PAGE);
-    Controller::new(context.watched(client), config).trigger_backoff(watches::Pause)
+    let config = watches::config().page_size(LIST_PAGE_SIZE);
+    Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
 /// Reconciles `ConfigSet`s until `stop`.
-pub async fn control(
+pub async fn run(
     controller: Controller<ConfigSetSummary>,
     client: &Client,
     context: Arc<Context>,
@@ -49,9 +50,9 @@ pub async fn control(
         set.map(|set| ObjectRef::new(&set.name).within(&namespace))
     };
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
-    let waiting = move |namespace: ConfigNamespace| {
-        let is_crash_looping = delivery::crash_looping(&namespace).is_some();
-        watches::references(&sets.state_filter(|set| {
+    let dependents = move |namespace: ConfigNamespace| {
+        let is_crash_looping = delivery::crash_looping_revisions(&namespace).is_some();
+        watches::object_refs(&sets.state_filter(|set| {
             set.is_for(namespace.metadata.namespace.as_ref(), &namespace.name_any())
                 && (set.status.is_delivering || is_crash_looping || backoffs.count(&set.uid().unwrap_or_default()) > 0)
         }))
@@ -59,15 +60,15 @@ pub async fn control(
     // Either of two that list one key reports it.
     let sets = controller.store();
     let siblings =
-        move |changed: ConfigSetSummary| watches::references(&sets.state_filter(|set| set.is_sibling_of(&changed)));
-    let paged = || watches::config().page_size(PAGE);
+        move |changed: ConfigSetSummary| watches::object_refs(&sets.state_filter(|set| set.is_sibling_of(&changed)));
+    let paged = || watches::config().page_size(LIST_PAGE_SIZE);
     controller
-        .watches(context.watched(client), paged().labels(CONFIG_SET_LABEL), owner)
-        .watches(context.watched(client), watches::config(), waiting)
-        .watches(context.watched(client), paged(), siblings)
+        .watches(context.watched_api(client), paged().labels(CONFIG_SET_LABEL), owner)
+        .watches(context.watched_api(client), watches::config(), dependents)
+        .watches(context.watched_api(client), paged(), siblings)
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, failed, Arc::clone(&context))
+        .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
             if let Err(error) = result {
                 tracing::debug!(error = with_causes(&error), "the controller of ConfigSets");
@@ -76,50 +77,54 @@ pub async fn control(
         .await;
 }
 
-async fn reconcile(seen: Arc<ConfigSetSummary>, context: Arc<Context>) -> Result<Action, Error> {
-    let work = Box::pin(reconcile_one(&seen, &context));
-    let result = context.look((Kind::ConfigSet, seen.as_ref()), work).await;
+async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Result<Action, Error> {
+    let work = Box::pin(reconcile_config_set(&summary, &context));
+    let result = context
+        .record_reconcile((ControllerKind::ConfigSet, summary.as_ref()), work)
+        .await;
     if let Err(error) = &result {
-        context.tell_failure(seen.as_ref(), error).await;
+        context.publish_failure_event(summary.as_ref(), error).await;
     }
-    let uid = seen.uid().unwrap_or_default();
+    let uid = summary.uid().unwrap_or_default();
     if result? {
-        return Ok(Action::requeue(context.backoffs.failed(&uid)));
+        return Ok(Action::requeue(context.backoffs.next_delay(&uid)));
     }
-    context.backoffs.succeeded(&uid);
-    Ok(Action::requeue(RESYNC))
+    context.backoffs.reset(&uid);
+    Ok(Action::requeue(RESYNC_INTERVAL))
 }
 
 /// True if it waits for its namespace or cluster.
-async fn reconcile_one(seen: &ConfigSetSummary, context: &Context) -> Result<bool, Error> {
-    let Some((observed, courier)) = observe::observe(seen, context).await? else {
+async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<bool, Error> {
+    let Some((observed, client)) = observe::observe(summary, context).await? else {
         return Ok(false);
     };
     let plan = plan::plan(&observed);
-    let published = execute::execute(&plan, &observed, courier.as_ref(), context).await?;
+    let published = execute::execute(&plan, &observed, client.as_ref(), context).await?;
     let (old, mut new) = (
         observed.set.status.as_ref(),
-        status::status(&observed, &plan, published, &conditions::now()),
+        status::compute_status(&observed, &plan, published, &conditions::now()),
     );
-    delivery::add_to_set(
+    delivery::add_to_set_status(
         &mut new,
         (&observed.set, observed.current.as_ref()),
-        courier.as_ref(),
+        client.as_ref(),
         context,
     )
     .await?;
-    let api = context.api::<ConfigSetSummary>(&seen.namespace().unwrap_or_default());
-    patch::status(&api, seen, old, &new).await?;
-    if let Some(happened) = status::event(old, &new) {
-        context.tell(&observed.set, happened).await;
+    let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
+    patch::status(&api, summary, old, &new).await?;
+    if let Some(event) = status::status_event(old, &new) {
+        context.publish_event(&observed.set, event).await;
     }
-    Ok(matches!(plan.stage, Stage::Wait(..)))
+    Ok(matches!(plan.edit_state, EditState::Wait(..)))
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
-fn failed(seen: Arc<ConfigSetSummary>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context.backoffs.failed_by(error, &seen.uid().unwrap_or_default());
-    let (config_set, error) = (seen.name_any(), with_causes(error));
+fn error_policy(summary: Arc<ConfigSetSummary>, error: &Error, context: Arc<Context>) -> Action {
+    let delay = context
+        .backoffs
+        .next_error_delay(error, &summary.uid().unwrap_or_default());
+    let (config_set, error) = (summary.name_any(), with_causes(error));
     tracing::warn!(config_set, error, ?delay, "a ConfigSet is retried");
     Action::requeue(delay)
 }

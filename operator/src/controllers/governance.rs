@@ -9,13 +9,16 @@ use confman_crds::{GOVERNANCE_STAMP, RESTAMP_VALUE, RefusedReview, Review};
 use confman_translate as translate;
 use kube::{Resource, ResourceExt as _};
 
+pub use crate::compat::in_controllers_governance::*;
 use crate::error::Error;
-use crate::node_client::answers::{Answers, is_younger, objections_first, refused, whether_it_counts};
-use crate::node_client::verdict::{Verdict, verdict};
-use crate::runtime::signing::Signing;
+use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::node_client::result_cache::{
+    ResultCache, is_stamped_after, review_cache_key, sort_for_relay, to_refused_review,
+};
+use crate::runtime::signing::StampSigner;
 
 /// What somebody with the right to govern does to have an object stamped anew.
-pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {
+pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
     // Admission is called only for a change, so writing a stored `again` again does nothing.
     let change = match object.annotations().get(GOVERNANCE_STAMP) {
         Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
@@ -30,7 +33,7 @@ pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {
 }
 
 /// What another admin does to agree to looser governance of an object.
-pub fn how_to_agree<K: Resource<DynamicType = ()>>(object: &K) -> String {
+pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     let kind = K::kind(&()).to_lowercase();
     format!(
         "kubectl confman -n {} approve {kind}/{}",
@@ -40,10 +43,10 @@ pub fn how_to_agree<K: Resource<DynamicType = ()>>(object: &K) -> String {
 }
 
 /// Why the cluster refuses what an object asks for, with what to do where only a fresh stamp helps.
-pub fn advised<K: Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String {
+pub fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String {
     match reason {
         "InvalidStamp" | "StaleGovernanceStamp" | "UnknownStampKey" | "StampKeyExpired" => {
-            format!("{message}. {}", how_to_stamp_again(object))
+            format!("{message}. {}", restamp_hint(object))
         }
         _ => message.to_owned(),
     }
@@ -55,49 +58,50 @@ pub(crate) async fn relay_reviews(
     (uid, revision): (&str, Option<i64>),
     reviews: &[Review],
     pending: &PendingGovernance,
-    (courier, answers): (&OperatorClient, &Answers),
-    signing: Option<&Signing<'_>>,
+    (client, cache): (&OperatorClient, &ResultCache),
+    signer: Option<&StampSigner<'_>>,
 ) -> Result<Vec<RefusedReview>, Error> {
-    let mut all_refused = Vec::new();
-    let known = answers.of(uid);
-    for review in objections_first(reviews.iter().filter(|review| is_open(review, pending))) {
-        let question = whether_it_counts(review, revision);
-        let answer = match (known.to(question), command(review, pending)) {
-            (Some(same), _) => same.clone(),
-            (None, Err((reason, message))) => Verdict::Refused(reason.to_owned(), message),
+    let mut rejected = Vec::new();
+    let cached = cache.for_object(uid);
+    for review in sort_for_relay(reviews.iter().filter(|review| needs_relay(review, pending))) {
+        let cache_key = review_cache_key(review, revision);
+        let result = match (cached.get(cache_key), review_command(review, pending)) {
+            (Some(cached_result), _) => cached_result.clone(),
+            (None, Err((reason, message))) => CommandResult::Refused(reason.to_owned(), message),
             (None, Ok(mut command)) => {
-                let mut answer = match signing {
-                    Some(signing) => signing.sign_review(&mut command).await?,
-                    None => Verdict::Accepted(()),
+                let mut result = match signer {
+                    Some(signer) => signer.sign_review(&mut command).await?,
+                    None => CommandResult::Accepted(()),
                 };
-                if answer == Verdict::Accepted(()) {
-                    answer = verdict(courier.review(&command).await, "relay a review of governance")?.map(drop);
+                if result == CommandResult::Accepted(()) {
+                    result =
+                        classify_response(client.review(&command).await, "relay a review of governance")?.map(drop);
                 }
-                answers.remember(uid, question, answer.clone());
-                answer
+                cache.insert(uid, cache_key, result.clone());
+                result
             }
         };
-        if let Verdict::Refused(reason, message) = answer {
-            all_refused.push(refused(review, &reason, &message));
+        if let CommandResult::Refused(reason, message) = result {
+            rejected.push(to_refused_review(review, &reason, &message));
         }
     }
-    Ok(all_refused)
+    Ok(rejected)
 }
 
 /// About this change, and not counted yet. What was said about earlier ones stays in the list.
-fn is_open(review: &Review, pending: &PendingGovernance) -> bool {
+fn needs_relay(review: &Review, pending: &PendingGovernance) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
-    let approves = matches!(translate::decision(&review.decision), Ok(Decision::Approve));
+    let approves = matches!(translate::parse_decision(&review.decision), Ok(Decision::Approve));
     // A newer approval is sent again: after a role was lost and regained, only that can decide.
     let is_recorded = match pending.approved_at.get(&reviewer) {
-        Some(at) => !is_younger(review, *at),
+        Some(at) => !is_stamped_after(review, *at),
         None => pending.approved_at.is_empty() && pending.approved_by.contains(&reviewer),
     };
     let is_counted = approves && is_recorded;
     review.reviewed_digest == pending.digest.to_string() && !is_counted
 }
 
-fn command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, (&'static str, String)> {
+fn review_command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, (&'static str, String)> {
     let stamp = review.stamp.as_ref().filter(|stamp| stamp.username == review.reviewer);
     let stamp = stamp.ok_or_else(|| {
         let message = "the review has no stamp of its reviewer: check that the admission service runs";
@@ -123,9 +127,9 @@ mod tests {
     use crate::certificates::Authority;
 
     /// Speaks with nobody.
-    fn courier() -> OperatorClient {
+    fn unreachable_client() -> OperatorClient {
         let authority = Authority::new("test").expect("a CA");
-        let leaf = authority.leaf("courier", &[], None, Duration::from_mins(5));
+        let leaf = authority.issue_leaf("courier", &[], None, Duration::from_mins(5));
         let leaf = leaf.expect("a certificate");
         let options = OperatorClientOptions {
             endpoints: vec!["https://127.0.0.1:1".to_owned()],
@@ -138,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_the_cluster_has_refused_is_not_sent_with_every_look() {
+    async fn rejected_review_is_not_resent_until_revision_changes() {
         let digest = format!("sha256:{}", "0".repeat(64));
         let pending =
             json!({"requestId": "pr-7", "digest": digest, "requestedBy": "user:ada", "loosens": "", "approvedBy": []});
@@ -147,16 +151,19 @@ mod tests {
             "metadata": {"name": "payments", "uid": "uid-1"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"},
             "status": {"reviews": [{"reviewer": "ada", "decision": "Approve", "reviewedDigest": digest}]}});
         let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
-        let (courier, answers) = (courier(), Answers::default());
+        let (client, cache) = (unreachable_client(), ResultCache::default());
         let reviews = &object.status.as_ref().expect("a status").reviews;
         let review = &reviews[0];
         let (reason, message) = ("SelfApproval", "ada has asked for it");
-        let answer = Verdict::Refused(reason.to_owned(), message.to_owned());
-        answers.remember("uid-1", whether_it_counts(review, Some(7)), answer);
-        let told = relay_reviews(("uid-1", Some(7)), reviews, &pending, (&courier, &answers), None).await;
-        assert_eq!(told.expect("nobody is called"), [refused(review, reason, message)]);
-        let told = relay_reviews(("uid-1", Some(8)), reviews, &pending, (&courier, &answers), None).await;
-        let anew = told.expect("it has no stamp to be sent with");
-        assert_eq!(anew[0].reason, "NotStamped", "other rules may hold now");
+        let result = CommandResult::Refused(reason.to_owned(), message.to_owned());
+        cache.insert("uid-1", review_cache_key(review, Some(7)), result);
+        let rejected = relay_reviews(("uid-1", Some(7)), reviews, &pending, (&client, &cache), None).await;
+        assert_eq!(
+            rejected.expect("nobody is called"),
+            [to_refused_review(review, reason, message)]
+        );
+        let rejected = relay_reviews(("uid-1", Some(8)), reviews, &pending, (&client, &cache), None).await;
+        let retried = rejected.expect("it has no stamp to be sent with");
+        assert_eq!(retried[0].reason, "NotStamped", "other rules may hold now");
     }
 }

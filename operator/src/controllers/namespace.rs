@@ -2,13 +2,13 @@
 
 mod execute;
 mod freeze;
-mod mirror;
 mod model;
 mod observe;
 mod plan;
 mod projection;
 mod schema;
 mod status;
+mod sync;
 mod webhook;
 
 use std::sync::Arc;
@@ -21,50 +21,57 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::mirror::Mirror;
-use self::model::{Done, Known, Plan, is_settled};
+use self::model::{ClusterView, DeclareResult, Plan, is_ready_and_current};
+use self::sync::SyncResult;
+pub use crate::compat::in_controllers_namespace::*;
 use crate::error::{Error, with_causes};
-use crate::names::Names;
-use crate::runtime::context::{Context, Happened};
+use crate::names::ClusterNames;
+use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::watches;
-use crate::telemetry::metrics::Kind;
+use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 8;
 /// Everything is looked at again after this, in case something changed elsewhere.
-const AGAIN: Duration = Duration::from_mins(5);
+const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Counts that could not be told are told after this, if there are not too many still. Each time the cluster counts anew.
-const COUNT_AGAIN: Duration = Duration::from_secs(30);
+const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// The watch of namespaces.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
-    Controller::new(context.watched::<ConfigNamespace>(client), watches::config()).trigger_backoff(watches::Pause)
+    Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
+        .trigger_backoff(watches::ConstantBackoff)
 }
 
 /// Reconciles namespaces until `stop`.
-pub async fn control(
+pub async fn run(
     controller: Controller<ConfigNamespace>,
     client: &Client,
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let known = controller.store();
+    let store = controller.store();
     // A cluster that comes into being, that serves again, or that is another under its old name wakes its namespaces.
-    let of_cluster = move |cluster: ConfmanCluster| {
-        let names = Names::of(&cluster);
+    let cluster_dependents = move |cluster: ConfmanCluster| {
+        let names = ClusterNames::for_cluster(&cluster);
         let id = cluster.status.and_then(|status| status.cluster_id);
-        let refers = move |object: &ConfigNamespace| {
-            Names::referred_to_by(object) == names && !(is_settled(object) && declared_in(object) == id.as_deref())
+        let is_affected = move |object: &ConfigNamespace| {
+            ClusterNames::referred_to_by(object) == names
+                && !(is_ready_and_current(object) && declared_cluster_id(object) == id.as_deref())
         };
-        watches::references(&known.state_filter(refers))
+        watches::object_refs(&store.state_filter(is_affected))
     };
     controller
-        .watches(context.watched::<ConfmanCluster>(client), watches::config(), of_cluster)
+        .watches(
+            context.watched_api::<ConfmanCluster>(client),
+            watches::config(),
+            cluster_dependents,
+        )
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, failed, Arc::clone(&context))
+        .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
             if let Err(error) = result {
-                context.forget_gone(&error);
+                context.evict_if_not_found(&error);
                 tracing::debug!(error = with_causes(&error), "the controller of namespaces");
             }
         })
@@ -72,114 +79,120 @@ pub async fn control(
 }
 
 /// Identity of the cluster that the namespace is declared in.
-fn declared_in(object: &ConfigNamespace) -> Option<&str> {
+fn declared_cluster_id(object: &ConfigNamespace) -> Option<&str> {
     object.status.as_ref()?.cluster_id.as_deref()
 }
 
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = object.uid().unwrap_or_default();
-    let work = Box::pin(reconcile_one(&object, &context));
-    let result = context.look((Kind::ConfigNamespace, object.as_ref()), work).await;
+    let work = Box::pin(reconcile_namespace(&object, &context));
+    let result = context
+        .record_reconcile((ControllerKind::ConfigNamespace, object.as_ref()), work)
+        .await;
     if let Err(error) = &result {
-        context.tell_failure(object.as_ref(), error).await;
+        context.publish_failure_event(object.as_ref(), error).await;
     }
-    let (next, freeze_changes) = result?;
+    let (next, next_freeze_change) = result?;
     let delay = match next {
-        Next::Again => context.backoffs.failed(&uid),
-        Next::Soon => context.backoffs.waits_for_people(&uid),
-        Next::Later(delay) => {
-            context.backoffs.succeeded(&uid);
+        Requeue::Backoff => context.backoffs.next_delay(&uid),
+        Requeue::ShortBackoff => context.backoffs.next_user_action_delay(&uid),
+        Requeue::After(delay) => {
+            context.backoffs.reset(&uid);
             let Some(delay) = delay else {
                 return Ok(Action::await_change());
             };
             delay
         }
     };
-    Ok(Action::requeue(freeze_changes.map_or(delay, |at| at.min(delay))))
+    Ok(Action::requeue(next_freeze_change.map_or(delay, |at| at.min(delay))))
 }
 
 /// When the object is looked at again.
-enum Next {
+enum Requeue {
     /// After a delay that grows: a path may be free, or a right granted, without any change that is watched.
-    Again,
+    Backoff,
     /// While somebody mends what it lacks, which costs the cluster nothing to look at.
-    Soon,
+    ShortBackoff,
     /// When something changes, or else after this delay.
-    Later(Option<Duration>),
+    After(Option<Duration>),
 }
 
 /// Also gives the delay until a freeze begins or ends, which holds whatever else the object waits for.
-async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<(Next, Option<Duration>), Error> {
-    let (observed, courier) = observe::observe(object, context).await?;
+async fn reconcile_namespace(
+    object: &ConfigNamespace,
+    context: &Context,
+) -> Result<(Requeue, Option<Duration>), Error> {
+    let (observed, client) = observe::observe(object, context).await?;
     let mut plan = plan::plan(&observed);
-    let (done, unsigned) = match execute::execute(&plan, &observed, courier.as_ref(), context).await {
+    let (result, signing_error) = match execute::execute(&plan, &observed, client.as_ref(), context).await {
         Err(Error::Unsigned { reason, message }) => {
             plan = Plan::Wait(reason, message.clone());
             // As after a refusal, what is in force goes on being projected.
-            let done = Done::Refused(reason.to_owned(), message.clone());
-            (done, Some(Error::Unsigned { reason, message }))
+            let result = DeclareResult::Rejected(reason.to_owned(), message.clone());
+            (result, Some(Error::Unsigned { reason, message }))
         }
-        done => (done?, None),
+        result => (result?, None),
     };
     // What cannot be mirrored now does not hide what was declared.
-    let mirrored = mirror::mirror(&observed, &done, courier.as_ref(), context).await;
-    let (mirror, failed) = match mirrored {
-        Ok(mirror) => (mirror, unsigned),
-        Err(error) => (Mirror::default(), Some(error)),
+    let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
+    let (synced, deferred_error) = match sync_result {
+        Ok(synced) => (synced, signing_error),
+        Err(error) => (SyncResult::default(), Some(error)),
     };
-    let standing = mirror.standing.as_ref().filter(|_| !mirror.is_adopting);
-    let next_freeze_change = standing.and_then(|standing| freeze::next_change(standing, jiff::Timestamp::now()));
-    let mut again = AGAIN;
-    if let Some(status) = status::status(&observed, &plan, &done, &mirror, &crate::runtime::conditions::now()) {
-        if status::differs_in_counts_only(&observed, &status) && !context.counts.take(Instant::now()) {
-            again = again.min(COUNT_AGAIN);
+    let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
+    let next_freeze_change = live.and_then(|live| freeze::next_change(live, jiff::Timestamp::now()));
+    let mut resync = RESYNC_INTERVAL;
+    if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &crate::runtime::conditions::now())
+    {
+        if status::differs_in_counts_only(&observed, &status) && !context.counts.try_acquire(Instant::now()) {
+            resync = resync.min(COUNTS_RETRY_DELAY);
         } else {
             status::write(&observed, &status, context).await?;
         }
     }
-    if let Some(happened) = happened(&plan, &done, &observed.known) {
-        context.tell(object, happened).await;
+    if let Some(event) = declaration_event(&plan, &result, &observed.view) {
+        context.publish_event(object, event).await;
     }
-    if let Some(error) = failed {
+    if let Some(error) = deferred_error {
         return Err(error);
     }
     let is_waiting = matches!(
-        (&plan, &done),
-        (Plan::Wait(..) | Plan::Stall(..), _) | (_, Done::Refused(..) | Done::Pending(_))
+        (&plan, &result),
+        (Plan::Wait(..) | Plan::Stall(..), _) | (_, DeclareResult::Rejected(..) | DeclareResult::Pending(_))
     );
     let next = if is_waiting {
-        Next::Again
-    } else if mirror.lacks_something() {
-        Next::Soon
+        Requeue::Backoff
+    } else if synced.has_failed_condition() {
+        Requeue::ShortBackoff
     } else {
-        Next::Later((plan != Plan::Nothing).then_some(again))
+        Requeue::After((plan != Plan::Deleting).then_some(resync))
     };
     Ok((next, next_freeze_change))
 }
 
 /// What an Event says of it. Whoever asked for other governance is named, as the cluster has verified that it was them. Nobody knows who has
 /// written the rest.
-fn happened(plan: &Plan, done: &Done, known: &Known) -> Option<Happened> {
+fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) -> Option<EventSpec> {
     let Plan::Declare(_, command) = plan else {
         return None;
     };
     let path = &command.path;
     let actor = Principal::from_kubernetes_username(&command.governance.statement.user.username);
-    match done {
-        Done::Nothing => None,
-        Done::Declared(revision) if known.is_governed_by(&command.governance) => Some(Happened {
+    match result {
+        DeclareResult::NotSent => None,
+        DeclareResult::Declared(revision) if view.has_active_stamp(&command.governance) => Some(EventSpec {
             is_warning: false,
             reason: "Declared".to_owned(),
             action: format!("Declare at {revision}"),
             note: format!("{path} is declared, revision {revision}"),
         }),
-        Done::Declared(revision) => Some(Happened {
+        DeclareResult::Declared(revision) => Some(EventSpec {
             is_warning: false,
             reason: "Declared".to_owned(),
             action: format!("Declare at {revision} as {actor}"),
             note: format!("{actor} declared {path}, revision {revision}"),
         }),
-        Done::Pending(request) => Some(Happened {
+        DeclareResult::Pending(request) => Some(EventSpec {
             is_warning: false,
             reason: "GovernancePending".to_owned(),
             action: format!("Declare as {actor}"),
@@ -188,7 +201,7 @@ fn happened(plan: &Plan, done: &Done, known: &Known) -> Option<Happened> {
             ),
         }),
         // The stamp may be what is wrong.
-        Done::Refused(reason, message) => Some(Happened {
+        DeclareResult::Rejected(reason, message) => Some(EventSpec {
             is_warning: true,
             reason: reason.clone(),
             action: "Declare".to_owned(),
@@ -198,8 +211,10 @@ fn happened(plan: &Plan, done: &Done, known: &Known) -> Option<Happened> {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
-fn failed(object: Arc<ConfigNamespace>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context.backoffs.failed_by(error, &object.uid().unwrap_or_default());
+fn error_policy(object: Arc<ConfigNamespace>, error: &Error, context: Arc<Context>) -> Action {
+    let delay = context
+        .backoffs
+        .next_error_delay(error, &object.uid().unwrap_or_default());
     tracing::warn!(
         namespace = object.name_any(),
         error = with_causes(error),
@@ -218,7 +233,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_declared_a_namespace_is_named_where_the_cluster_has_verified_it() {
+    fn declaration_event_names_only_verified_author() {
         let digest = format!("sha256:{}", "0".repeat(64));
         let command = json!({"claim": {"kubernetesNamespace": "config", "name": "payments", "uid": "u"}, "path": "/payments",
             "settings": {"governance": confman_api::namespace::Governance::inherited()},
@@ -231,7 +246,7 @@ mod tests {
             let namespace = json!({"path": "/payments", "claim": null, "settings": command.settings, "governanceStamp": stamp,
                 "createdAt": "2026-01-02T03:04:05.000Z", "createdBy": "user:eve", "updatedAt": "2026-01-02T03:04:05.000Z",
                 "updatedBy": "user:eve", "revision": 3});
-            Known::Namespaces(
+            ClusterView::Namespaces(
                 vec![serde_json::from_value(namespace).expect("a namespace")],
                 "c".to_owned(),
             )
@@ -239,12 +254,18 @@ mod tests {
         let (new, same) = (governed_by(None), governed_by(Some(stamp_digest(&command.governance))));
         let plan = Plan::Declare(Vec::new(), Box::new(command));
         // Labels, say, which no stamp covers: anybody may have written them.
-        let labelled = happened(&plan, &Done::Declared(8), &same).expect("it is told");
+        let labelled = declaration_event(&plan, &DeclareResult::Declared(8), &same).expect("it is told");
         assert_eq!(labelled.note, "/payments is declared, revision 8");
-        let note = |done| happened(&plan, &done, &new).expect("it is told").note;
-        assert_eq!(note(Done::Declared(7)), "user:ann declared /payments, revision 7");
-        assert!(note(Done::Pending("pr-7".to_owned())).starts_with("user:ann requests looser governance"));
-        let refused = note(Done::Refused("InvalidStamp".to_owned(), "it is forged".to_owned()));
+        let note = |result| declaration_event(&plan, &result, &new).expect("it is told").note;
+        assert_eq!(
+            note(DeclareResult::Declared(7)),
+            "user:ann declared /payments, revision 7"
+        );
+        assert!(note(DeclareResult::Pending("pr-7".to_owned())).starts_with("user:ann requests looser governance"));
+        let refused = note(DeclareResult::Rejected(
+            "InvalidStamp".to_owned(),
+            "it is forged".to_owned(),
+        ));
         assert!(!refused.contains("ann"), "{refused}");
     }
 }

@@ -19,85 +19,90 @@ use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use self::model::Plan;
-use self::observe::Looked;
-pub(crate) use self::requeue::AGAIN;
+use self::observe::Observation;
+pub(crate) use self::requeue::RESYNC_INTERVAL;
+pub use crate::compat::in_controllers_request::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
-use crate::names::Names;
+use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::caches::revisions::Change;
+use crate::runtime::caches::revisions::DeclarationChange;
 use crate::runtime::context::Context;
-use crate::runtime::{conditions, reach, watches};
-use crate::telemetry::metrics::Kind;
+use crate::runtime::{conditions, connect, watches};
+use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::Forget as _;
 
 const CONCURRENCY: u16 = 16;
 
 /// Objects in one page of a list: each may hold its value twice, and the client holds a page twice.
-const PAGE: u32 = 50;
+const LIST_PAGE_SIZE: u32 = 50;
 
 /// The watch of requests. There is no predicate: a review moves no generation.
 pub fn controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
-    let config = watches::config().page_size(PAGE);
-    Controller::new(context.watched::<RequestSummary>(client), config).trigger_backoff(watches::Pause)
+    let config = watches::config().page_size(LIST_PAGE_SIZE);
+    Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
 /// Reconciles requests until `stop`.
-pub async fn control(
+pub async fn run(
     controller: Controller<RequestSummary>,
     client: &Client,
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let (known, news, settled) = (controller.store(), context.news.clone(), context.settled.clone());
+    let (store, revisions, synced) = (controller.store(), context.news.clone(), context.settled.clone());
     // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
-    let of_namespace = move |config_namespace: ConfigNamespace| {
-        let change = news.record(&config_namespace);
+    let namespace_dependents = move |config_namespace: ConfigNamespace| {
+        let change = revisions.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
-        let crash_looping = delivery::crash_looping(&config_namespace).unwrap_or_default();
-        let waits = |seen: &RequestSummary| {
-            let has_crashed = seen
+        let crash_looping = delivery::crash_looping_revisions(&config_namespace).unwrap_or_default();
+        let needs_reconcile = |summary: &RequestSummary| {
+            let has_crashed = summary
                 .status
                 .recorded
                 .iter()
                 .any(|step| crash_looping.contains(&step.index));
             if has_crashed {
-                settled.known.forget(&seen.uid().unwrap_or_default());
+                synced.by_uid.forget(&summary.uid().unwrap_or_default());
             }
             let is_affected = match change {
-                Change::None => false,
-                Change::Declaration => !seen.is_final(),
+                DeclarationChange::None => false,
+                DeclarationChange::Declaration => !summary.is_final(),
                 // A restored cluster may have lost requests that were already decided.
-                Change::Cluster => true,
+                DeclarationChange::Cluster => true,
             };
-            (seen.status.is_delivering || is_affected || has_crashed)
-                && seen.namespace() == namespace
-                && seen.spec.namespace_ref.name == name
+            (summary.status.is_delivering || is_affected || has_crashed)
+                && summary.namespace() == namespace
+                && summary.spec.namespace_ref.name == name
         };
-        watches::references(&known.state_filter(waits))
+        watches::object_refs(&store.state_filter(needs_reconcile))
     };
     // So does a cluster that serves again, whatever waited for that; it may be in another Kubernetes namespace.
-    let (requests, known, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
-    let of_cluster = move |cluster: ConfmanCluster| {
-        let (names, serves) = (Names::of(&cluster), is_available(&cluster));
-        let waits = |seen: &RequestSummary| {
-            serves && backoffs.count(&seen.uid().unwrap_or_default()) > 0 && known.may_be_for(seen, &names)
+    let (requests, store, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
+    let cluster_dependents = move |cluster: ConfmanCluster| {
+        let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
+        let needs_reconcile = |summary: &RequestSummary| {
+            is_serving && backoffs.count(&summary.uid().unwrap_or_default()) > 0 && store.may_target(summary, &names)
         };
-        watches::references(&requests.state_filter(waits))
+        watches::object_refs(&requests.state_filter(needs_reconcile))
     };
     controller
-        .watches(context.watched::<ConfmanCluster>(client), watches::config(), of_cluster)
         .watches(
-            context.watched::<ConfigNamespace>(client),
+            context.watched_api::<ConfmanCluster>(client),
             watches::config(),
-            of_namespace,
+            cluster_dependents,
+        )
+        .watches(
+            context.watched_api::<ConfigNamespace>(client),
+            watches::config(),
+            namespace_dependents,
         )
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, failed, Arc::clone(&context))
+        .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
             if let Err(error) = result {
-                context.forget_gone(&error);
+                context.evict_if_not_found(&error);
                 tracing::debug!(error = with_causes(&error), "the controller of requests");
             }
         })
@@ -109,98 +114,108 @@ fn is_available(cluster: &ConfmanCluster) -> bool {
     status.is_some_and(|status| conditions::is_true(&status.conditions, "Available"))
 }
 
-async fn reconcile(seen: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
-    let uid = seen.uid().unwrap_or_default();
-    if let Some(action) = settled(&seen, &uid, &context).await {
+async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
+    let uid = summary.uid().unwrap_or_default();
+    if let Some(action) = skip_if_synced(&summary, &uid, &context).await {
         // It needs no turn, also where it was given one.
         context
             .turns
-            .forget(&seen.namespace().unwrap_or_default(), &seen.name_any());
-        context.backoffs.succeeded(&uid);
+            .forget(&summary.namespace().unwrap_or_default(), &summary.name_any());
+        context.backoffs.reset(&uid);
         return Ok(action);
     }
-    if !context.turns.take(&seen) {
-        return Ok(Action::requeue(AGAIN));
+    if !context.turns.admit_or_enqueue(&summary) {
+        return Ok(Action::requeue(RESYNC_INTERVAL));
     }
-    let work = Box::pin(reconcile_one(&seen, &context));
-    let result = context.look((Kind::PublishRequest, seen.as_ref()), work).await;
+    let work = Box::pin(reconcile_request(&summary, &context));
+    let result = context
+        .record_reconcile((ControllerKind::PublishRequest, summary.as_ref()), work)
+        .await;
     if let Err(error) = &result {
-        context.tell_failure(seen.as_ref(), error).await;
+        context.publish_failure_event(summary.as_ref(), error).await;
     }
     match result? {
-        Next::Wait => Ok(Action::requeue(context.backoffs.failed(&uid))),
-        Next::Later(action) => {
-            context.backoffs.succeeded(&uid);
+        Requeue::Backoff => Ok(Action::requeue(context.backoffs.next_delay(&uid))),
+        Requeue::Scheduled(action) => {
+            context.backoffs.reset(&uid);
             Ok(action)
         }
     }
 }
 
 /// When the object is looked at again.
-enum Next {
+enum Requeue {
     /// After a delay that grows: another object must change first, and its change may be missed.
-    Wait,
+    Backoff,
     /// As the action says.
-    Later(Action),
+    Scheduled(Action),
 }
 
 /// The next action, if neither the object nor the cluster's view of it has changed since the one was made to show the other.
-async fn settled(seen: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
-    if seen.status.is_delivering || !context.settled.is_unchanged(uid, seen.resource_version().as_deref()) {
+async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
+    if summary.status.is_delivering || !context.settled.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
     }
-    if seen.is_final() && seen.undo_until().is_none() {
-        return Some(later(None, uid, context));
+    if summary.is_final() && summary.undo_until().is_none() {
+        return Some(requeue_or_evict(None, uid, context));
     }
-    let namespace = seen.namespace().unwrap_or_default();
-    let way = reach::namespace(&namespace, &seen.spec.namespace_ref.name, context).await;
-    let (Ok(Ok(way)), Ok(id)) = (way, RequestId::parse(uid)) else {
+    let namespace = summary.namespace().unwrap_or_default();
+    let connection = connect::to_namespace(&namespace, &summary.spec.namespace_ref.name, context).await;
+    let (Ok(Ok(connection)), Ok(id)) = (connection, RequestId::parse(uid)) else {
         return None;
     };
     // Whoever cannot be asked is asked again, and then it is told.
-    let view = way.courier.publish_request(&id).await.ok().flatten();
-    let view = view.filter(|view| context.settled.shows(uid, view))?;
-    Some(later(requeue::delay(&view, jiff::Timestamp::now()), uid, context))
+    let view = connection.client.publish_request(&id).await.ok().flatten();
+    let view = view.filter(|view| context.settled.matches_view(uid, view))?;
+    Some(requeue_or_evict(
+        requeue::delay(&view, jiff::Timestamp::now()),
+        uid,
+        context,
+    ))
 }
 
-async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next, Error> {
-    let (now, uid) = (conditions::now(), seen.uid().unwrap_or_default());
-    let (observed, courier) = match observe::observe(seen, context).await? {
-        Looked::Gone => return Ok(Next::Later(later(None, &uid, context))),
-        Looked::Unreadable(why) => {
-            status::write(seen, None, (None, &status::unreadable(seen, &why)), context).await?;
-            return Ok(Next::Later(Action::requeue(AGAIN)));
+async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Result<Requeue, Error> {
+    let (now, uid) = (conditions::now(), summary.uid().unwrap_or_default());
+    let (observed, client) = match observe::observe(summary, context).await? {
+        Observation::Deleted => return Ok(Requeue::Scheduled(requeue_or_evict(None, &uid, context))),
+        Observation::Unreadable(why) => {
+            status::write(summary, None, (None, &status::unreadable(summary, &why)), context).await?;
+            return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
         }
-        Looked::Seen(observed, courier) => (observed, courier),
+        Observation::Complete(observed, client) => (observed, client),
     };
     let plan = plan::plan(&observed);
-    let done = execute::execute(&plan, &observed, courier.as_ref(), context).await;
-    let (old, read) = (observed.object.status.as_ref(), observed.object.resource_version());
-    if let Err(Error::Unsigned { reason, message }) = &done
-        && let Some(status) = status::unsigned(&observed, reason, message, &now)
+    let result = execute::execute(&plan, &observed, client.as_ref(), context).await;
+    let (old, read_version) = (observed.object.status.as_ref(), observed.object.resource_version());
+    if let Err(Error::Unsigned { reason, message }) = &result
+        && let Some(status) = status::awaiting_signature(&observed, reason, message, &now)
     {
-        status::write(seen, read.clone(), (old, &status), context).await?;
+        status::write(summary, read_version.clone(), (old, &status), context).await?;
     }
-    let done = done?;
-    let mut shown_at = None;
-    if let Some(mut status) = status::status(&observed, &plan, &done, &now) {
-        let request = (&observed.object, done.request.as_ref());
-        delivery::add_to_request(&mut status, request, courier.as_ref(), context).await?;
-        shown_at = status::write(seen, read.clone(), (old, &status), context).await?;
-        for happened in events::events(&old.cloned().unwrap_or_default(), &status) {
-            context.tell(&observed.object, happened).await;
+    let result = result?;
+    let mut written_version = None;
+    if let Some(mut status) = status::compute_status(&observed, &plan, &result, &now) {
+        let request = (&observed.object, result.request.as_ref());
+        delivery::add_to_request_status(&mut status, request, client.as_ref(), context).await?;
+        written_version = status::write(summary, read_version.clone(), (old, &status), context).await?;
+        for event in events::new_events(&old.cloned().unwrap_or_default(), &status) {
+            context.publish_event(&observed.object, event).await;
         }
     }
-    let known = done.request.as_ref();
-    let delay = known.map_or(Some(AGAIN), |request| requeue::delay(request, jiff::Timestamp::now()));
+    let view = result.request.as_ref();
+    let delay = view.map_or(Some(RESYNC_INTERVAL), |request| {
+        requeue::delay(request, jiff::Timestamp::now())
+    });
     let next = match plan {
-        Plan::Wait(..) => Next::Wait,
-        Plan::Nothing | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => Next::Later(later(delay, &uid, context)),
+        Plan::Wait(..) => Requeue::Backoff,
+        Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {
+            Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
+        }
     };
     // Where nothing more happens and nothing was written, nobody comes back to forget it.
-    let comes_back = delay.is_some() || shown_at != read;
-    if let (Some(version), Some(request), []) = (shown_at, &done.request, done.refused_reviews.as_slice())
-        && comes_back
+    let will_reconcile_again = delay.is_some() || written_version != read_version;
+    if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
+        && will_reconcile_again
     {
         context.settled.remember(&uid, version, request);
     }
@@ -208,7 +223,7 @@ async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next,
 }
 
 /// Looks again when something changes, and after `delay`; there is none once nothing more can happen.
-fn later(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
+fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
     let Some(delay) = delay else {
         context.forget(uid);
         return Action::await_change();
@@ -217,10 +232,12 @@ fn later(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
-fn failed(seen: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context.backoffs.failed_by(error, &seen.uid().unwrap_or_default());
+fn error_policy(summary: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Action {
+    let delay = context
+        .backoffs
+        .next_error_delay(error, &summary.uid().unwrap_or_default());
     tracing::warn!(
-        request = seen.name_any(),
+        request = summary.name_any(),
         error = with_causes(error),
         ?delay,
         "retrying a request"

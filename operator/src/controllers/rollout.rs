@@ -8,9 +8,9 @@
 //! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the reading and writing.
 
 mod blame;
-mod causes;
 mod checks;
 mod contents;
+mod diagnostics;
 mod events;
 mod execute;
 mod facts;
@@ -39,42 +39,43 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::facts::revision;
-use self::observe::Owner;
-use self::plan::STOPPED_POLL;
-use self::progress::Progress;
+use self::facts::to_revision;
+use self::observe::RolloutOwner;
+use self::plan::STOPPED_POLL_INTERVAL;
+use self::progress::RolloutProgress;
 use crate::controllers::config_map;
 use crate::error::{Error, with_causes};
-use crate::names::Names;
+use crate::names::ClusterNames;
+use crate::runtime::connect::{self, Reachability};
 use crate::runtime::context::Context;
-use crate::runtime::reach::{self, Reach};
 use crate::runtime::watches;
-use crate::telemetry::metrics::Kind;
+use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 16;
 /// Time between two polls of workloads in which no change is watched.
-const IDLE_POLL: Duration = Duration::from_mins(2);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_mins(2);
 /// Bounds the rate of reconciles even if a plan makes no progress, as when an outdated CRD drops fields of the status.
-const MIN_DELAY: Duration = Duration::from_millis(250);
+const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
 /// The delay after an error. It does not grow: a bad change may be running meanwhile.
-const RETRY: Duration = Duration::from_secs(3);
+const RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// The watch of namespaces.
 pub(crate) fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
-    Controller::new(context.watched::<ConfigNamespace>(client), watches::config()).trigger_backoff(watches::Pause)
+    Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
+        .trigger_backoff(watches::ConstantBackoff)
 }
 
 /// Reconciles rollouts and watches until `stop`.
-pub(crate) async fn control(controller: Controller<ConfigNamespace>, context: Arc<Context>, stop: CancellationToken) {
-    let failed = |object: Arc<ConfigNamespace>, error: &Error, _| {
+pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Context>, stop: CancellationToken) {
+    let error_policy = |object: Arc<ConfigNamespace>, error: &Error, _| {
         let (namespace, error) = (object.name_any(), with_causes(error));
         tracing::warn!(namespace, error, "retrying a rollout");
-        Action::requeue(RETRY)
+        Action::requeue(RETRY_DELAY)
     };
     controller
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, failed, context)
+        .run(reconcile, error_policy, context)
         .for_each(async |result| {
             if let Err(error) = result {
                 tracing::debug!(error = with_causes(&error), "the rollout controller");
@@ -85,127 +86,132 @@ pub(crate) async fn control(controller: Controller<ConfigNamespace>, context: Ar
 
 fn has_work(status: &ConfigNamespaceStatus) -> bool {
     let mut projections = status.projections.iter();
-    status.watch.is_some() || projections.any(|it| it.rollout.is_some()) || Progress::of(status) != Progress::default()
+    status.watch.is_some()
+        || projections.any(|it| it.rollout.is_some())
+        || RolloutProgress::from_status(status) != RolloutProgress::default()
 }
 
-async fn reconcile(seen: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
-    if !seen.status.as_ref().is_some_and(has_work) {
+async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
+    if !cached.status.as_ref().is_some_and(has_work) {
         return Ok(Action::await_change());
     }
-    let began = Instant::now();
-    let result = Box::pin(reconcile_one(&seen, &context)).await;
+    let started = Instant::now();
+    let result = Box::pin(reconcile_rollouts(&cached, &context)).await;
     context
         .metrics
-        .reconciled(Kind::Rollout, result.is_ok(), began.elapsed());
-    result.map(|delay| Action::requeue(delay.max(MIN_DELAY)))
+        .record_reconcile(ControllerKind::Rollout, result.is_ok(), started.elapsed());
+    result.map(|delay| Action::requeue(delay.max(MIN_REQUEUE_DELAY)))
 }
 
 /// Gives the delay until the next reconcile.
-async fn reconcile_one(seen: &ConfigNamespace, context: &Context) -> Result<Duration, Error> {
-    let api = context.api::<ConfigNamespace>(&seen.namespace().unwrap_or_default());
-    let found = api.get_opt(&seen.name_any()).await;
+async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Result<Duration, Error> {
+    let api = context.namespaced_api::<ConfigNamespace>(&cached.namespace().unwrap_or_default());
+    let found = api.get_opt(&cached.name_any()).await;
     let found = found.map_err(Error::kubernetes("read the progress of rollouts"))?;
-    let Some(mut object) = found.filter(|it| it.uid() == seen.uid() && it.metadata.deletion_timestamp.is_none()) else {
-        return Ok(IDLE_POLL);
+    let Some(mut object) = found.filter(|it| it.uid() == cached.uid() && it.metadata.deletion_timestamp.is_none())
+    else {
+        return Ok(IDLE_POLL_INTERVAL);
     };
     let status = object.status.take().unwrap_or_default();
-    let mut progress = Progress::of(&status);
+    let mut progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
     object.spec.deletion_policy = status.deletion_policy;
 
-    let names = Names::referred_to_by(&object);
-    let (Reach::Ready(nodes, cluster_id), Some(cluster)) = (
-        reach::cluster(context, &names).await?,
-        reach::find(context, &names.namespace, &names.cluster).await?,
+    let names = ClusterNames::referred_to_by(&object);
+    let (Reachability::Ready(nodes, cluster_id), Some(cluster)) = (
+        connect::to_cluster(context, &names).await?,
+        connect::find_cluster(context, &names.namespace, &names.cluster).await?,
     ) else {
-        return Ok(RETRY);
+        return Ok(RETRY_DELAY);
     };
-    let owner = Owner {
-        path: translate::path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
+    let owner = RolloutOwner {
+        path: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         object: &object,
         cluster: &cluster,
-        nodes: &nodes,
+        node_client: &nodes,
         context,
     };
-    let Some(declared) = declared(&owner).await? else {
-        return Ok(STOPPED_POLL);
+    let Some(declared) = claimed_namespace(&owner).await? else {
+        return Ok(STOPPED_POLL_INTERVAL);
     };
     let before = progress.rollouts.clone();
     progress.prune(&owner).await?;
     // One that fails must not keep the others from taking back a bad change.
     let mut results = Vec::new();
     for index in 0..object.spec.projections.len() {
-        results.push(Box::pin(reconcile_rollout(&owner, index, &mut progress)).await);
+        results.push(Box::pin(advance_rollout(&owner, index, &mut progress)).await);
     }
     if let Some(settings) = &object.spec.watch {
-        let adopted = watch::adopted(&cluster_id, revision(declared.revision));
-        results.push(Box::pin(reconcile_watch(&owner, settings, adopted, &mut progress)).await);
+        let initial = watch::initial_progress(&cluster_id, to_revision(declared.revision));
+        results.push(Box::pin(advance_watch(&owner, settings, initial, &mut progress)).await);
     }
     execute::delete_unused(&owner, &before, &progress.rollouts).await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
-    Ok(delays.into_iter().flatten().fold(IDLE_POLL, Duration::min))
+    Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
 
 /// The config namespace, if the object still holds its path: in a recreated cluster, another one may.
-async fn declared(owner: &Owner<'_>) -> Result<Option<Declared>, Error> {
+async fn claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
     let (namespace, name, uid) = (owner.namespace(), owner.object.name_any(), owner.object.uid());
-    let found = owner.nodes.namespaces_of(&owner.path, (&namespace, &name)).await;
+    let found = owner.node_client.namespaces_of(&owner.path, (&namespace, &name)).await;
     let found = found.map_err(Error::node("read the config namespace"))?;
     let is_own = |it: &Declared| it.path == owner.path && it.claim.as_ref().map(|claim| &claim.uid) == uid.as_ref();
     Ok(found.into_iter().find(is_own))
 }
 
 /// Takes the next step in the rollout of the projection at `index`, if it has one.
-async fn reconcile_rollout(
-    owner: &Owner<'_>,
+async fn advance_rollout(
+    owner: &RolloutOwner<'_>,
     index: usize,
-    progress: &mut Progress,
+    progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
     let projection = &owner.object.spec.projections[index];
     let invalid = |_| Error::Incomplete("valid rollout");
     let stages = translate::rollout::stages(index, projection).map_err(invalid)?;
-    let bake = translate::rollout::bake(index, projection).map_err(invalid)?;
+    let bake = translate::rollout::bake_time(index, projection).map_err(invalid)?;
     if stages.is_empty() {
         return Ok(None);
     }
     let name = &projection.config_map_name;
     let step = async {
         let stored = progress.rollout(name).cloned();
-        let observed = match owner.rollout(projection, &stages, bake, stored).await? {
+        let observed = match owner.observe_rollout(projection, &stages, bake, stored).await? {
             Ok(observed) => observed,
-            Err(trouble) => return Ok(Err(trouble)),
+            Err(failure) => return Ok(Err(failure)),
         };
         let workloads: Vec<_> = stages.iter().flat_map(|stage| stage.workloads.clone()).collect();
-        let (status, actions) = owner.plan(&workloads, |facts| plan::plan(&observed, facts)).await?;
-        execute::rollout(owner, &observed, status, actions.steps, progress).await?;
+        let (status, actions) = owner
+            .plan_with_facts(&workloads, |facts| plan::plan(&observed, facts))
+            .await?;
+        execute::execute_rollout(owner, &observed, status, actions.steps, progress).await?;
         Ok(Ok(actions.requeue))
     };
-    let trouble = match step.await {
+    let failure = match step.await {
         Ok(Ok(requeue)) => return Ok(requeue),
-        Ok(Err(trouble)) => trouble,
-        Err(error) => config_map::denial(error, owner.object, owner.context)?,
+        Ok(Err(failure)) => failure,
+        Err(error) => config_map::classify_denial(error, owner.object, owner.context)?,
     };
     if let Some(mut status) = progress.rollout(name).cloned() {
-        plan::record_blocked(&mut status, trouble);
+        plan::record_blocked(&mut status, failure);
         progress.store_rollout(&status, owner).await?;
     }
-    Ok(Some(STOPPED_POLL))
+    Ok(Some(STOPPED_POLL_INTERVAL))
 }
 
 /// Takes the next step in the watch, which begins as `adopted` unless it has progress in this cluster.
-async fn reconcile_watch(
-    owner: &Owner<'_>,
+async fn advance_watch(
+    owner: &RolloutOwner<'_>,
     settings: &Watch,
-    adopted: confman_crds::WatchProgress,
-    progress: &mut Progress,
+    initial: confman_crds::WatchProgress,
+    progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
-    let settings = translate::rollout::watch(settings).map_err(|_| Error::Incomplete("valid watch"))?;
+    let settings = translate::rollout::watch_settings(settings).map_err(|_| Error::Incomplete("valid watch"))?;
     let stored = progress.watch_progress.clone();
     let stored = stored
-        .filter(|it| it.cluster_id == adopted.cluster_id)
-        .unwrap_or(adopted);
+        .filter(|it| it.cluster_id == initial.cluster_id)
+        .unwrap_or(initial);
     let after = stored.delivered_revision.unsigned_abs();
-    let publications = owner.nodes.publications(&owner.path, true, after, u64::MAX).await;
+    let publications = owner.node_client.publications(&owner.path, true, after, u64::MAX).await;
     let observed = watch::Observed {
         path: owner.path.as_str(),
         settings: &settings,
@@ -213,8 +219,8 @@ async fn reconcile_watch(
         publications: publications.map_err(Error::node("list what was published"))?,
     };
     let (next, actions) = owner
-        .plan(&settings.workloads, |facts| watch::plan(&observed, facts))
+        .plan_with_facts(&settings.workloads, |facts| watch::plan(&observed, facts))
         .await?;
-    execute::watch(owner, &observed.stored, next, actions.steps, progress).await?;
+    execute::execute_watch(owner, &observed.stored, next, actions.steps, progress).await?;
     Ok(actions.requeue)
 }

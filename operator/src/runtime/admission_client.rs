@@ -13,13 +13,13 @@ use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 
-use super::guards::WEBHOOKS;
-use crate::node_client::verdict::Verdict;
+use super::guards::WEBHOOK_CONFIGURATION;
+use crate::node_client::command_result::CommandResult;
 use crate::signing_api::{PATH, SignRequest, SignResponse};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Admission gives up on the API server after eight seconds.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Keeps its connection while that works. Cheap to clone.
 #[derive(Clone)]
@@ -44,31 +44,34 @@ impl AdmissionClient {
     }
 
     /// Has a stored stamp signed. A refusal is final for that stamp; after an error, asking again may help.
-    pub async fn sign(&self, request: &SignRequest) -> anyhow::Result<Verdict<SignResponse>> {
-        let known = self.endpoint.lock().clone();
-        if let Some(endpoint) = known {
-            if let Ok(verdict) = endpoint.sign(request).await {
-                return Ok(verdict);
+    pub async fn sign(&self, request: &SignRequest) -> anyhow::Result<CommandResult<SignResponse>> {
+        let cached = self.endpoint.lock().clone();
+        if let Some(endpoint) = cached {
+            if let Ok(result) = endpoint.sign(request).await {
+                return Ok(result);
             }
             // The replica may be gone, or its certificate renewed.
             *self.endpoint.lock() = None;
         }
         let endpoint = self.discover().await?;
-        let verdict = endpoint.sign(request).await?;
+        let result = endpoint.sign(request).await?;
         *self.endpoint.lock() = Some(endpoint);
-        Ok(verdict)
+        Ok(result)
     }
 
     async fn discover(&self) -> anyhow::Result<Endpoint> {
         let api = Api::<MutatingWebhookConfiguration>::all(self.kubernetes.clone());
-        let found = api.get(WEBHOOKS).await.context("read the webhook configuration")?;
+        let found = api
+            .get(WEBHOOK_CONFIGURATION)
+            .await
+            .context("read the webhook configuration")?;
         let first = found.webhooks.into_iter().flatten().next();
-        Endpoint::of(&first.context("the webhook configuration is empty")?.client_config)
+        Endpoint::from_client_config(&first.context("the webhook configuration is empty")?.client_config)
     }
 }
 
 impl Endpoint {
-    fn of(config: &WebhookClientConfig) -> anyhow::Result<Self> {
+    fn from_client_config(config: &WebhookClientConfig) -> anyhow::Result<Self> {
         let bundle = config.ca_bundle.as_ref();
         let bundle = bundle.context("admission has not written its CA into the webhook configuration yet")?;
         let mut roots = RootCertStore::empty();
@@ -84,32 +87,32 @@ impl Endpoint {
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT)
-            .timeout(TIMEOUT)
+            .timeout(REQUEST_TIMEOUT)
             .build()?;
         Ok(Self {
             http,
-            url: url(config)?,
+            url: signing_url(config)?,
         })
     }
 
-    async fn sign(&self, request: &SignRequest) -> anyhow::Result<Verdict<SignResponse>> {
+    async fn sign(&self, request: &SignRequest) -> anyhow::Result<CommandResult<SignResponse>> {
         let response = self.http.post(self.url.clone()).json(request).send().await?;
         let status = response.status();
         if status.is_success() {
-            return Ok(Verdict::Accepted(response.json().await?));
+            return Ok(CommandResult::Accepted(response.json().await?));
         }
         let message = response.text().await?;
         anyhow::ensure!(status == StatusCode::UNPROCESSABLE_ENTITY, "{status}: {message}");
-        Ok(Verdict::Refused("InvalidStamp".to_owned(), message))
+        Ok(CommandResult::Refused("InvalidStamp".to_owned(), message))
     }
 }
 
-fn url(config: &WebhookClientConfig) -> anyhow::Result<Url> {
-    let of_service = config.service.as_ref().map(|service| {
+fn signing_url(config: &WebhookClientConfig) -> anyhow::Result<Url> {
+    let service_url = config.service.as_ref().map(|service| {
         let port = service.port.unwrap_or(443);
         format!("https://{}.{}.svc:{port}", service.name, service.namespace)
     });
-    let webhook = of_service.or_else(|| config.url.clone());
+    let webhook = service_url.or_else(|| config.url.clone());
     Ok(Url::parse(&webhook.context("the webhook has no address")?)?.join(PATH)?)
 }
 
@@ -120,9 +123,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_service_is_called_by_the_name_in_its_certificate() {
+    fn signing_url_uses_service_name_from_certificate() {
         let service = json!({"service": {"name": "confman-admission", "namespace": "tools", "path": "/review"}});
-        let found = url(&serde_json::from_value(service).expect("a client config")).expect("a URL");
+        let found = signing_url(&serde_json::from_value(service).expect("a client config")).expect("a URL");
         assert_eq!(found.as_str(), "https://confman-admission.tools.svc/sign");
     }
 }

@@ -24,8 +24,8 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_UNGUARDED", hide = true)]
     pub unguarded: bool,
     /// Nodes that run elsewhere than in their pods, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.
-    #[arg(long, env = "CONFMAN_NODES", hide = true, value_parser = crate::node_client::courier::parse_elsewhere)]
-    pub nodes: Vec<crate::node_client::courier::Elsewhere>,
+    #[arg(long, env = "CONFMAN_NODES", hide = true, value_parser = crate::node_client::clients::parse_address_override)]
+    pub nodes: Vec<crate::node_client::clients::AddressOverride>,
 }
 
 /// Configuration of the controllers: the options of `run`, and the global ones.

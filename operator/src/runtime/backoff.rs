@@ -5,58 +5,59 @@ use std::time::{Duration, Instant};
 
 use confman_api::ids::Timestamp;
 
+pub use crate::compat::in_runtime_backoff::*;
 use crate::error::Error;
 use crate::uid_map::{Forget as _, UidMap};
 
-const FIRST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_mins(5);
+const INITIAL_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_mins(5);
 /// Somebody who has done what a condition asks for looks whether it helped.
-const LONGEST_FOR_PEOPLE: Duration = Duration::from_secs(15);
-const LONGEST_IN_OUTAGE: Duration = Duration::from_secs(15);
+const MAX_USER_ACTION_DELAY: Duration = Duration::from_secs(15);
+const MAX_OUTAGE_DELAY: Duration = Duration::from_secs(15);
 /// Failures in a row that nobody needs to hear of: they take some seconds.
-pub const QUIET_FAILURES: u32 = 3;
+pub const MAX_UNREPORTED_FAILURES: u32 = 3;
 
 /// Failures in a row of each object, by UID. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Backoffs {
-    pub(crate) failures: UidMap<Failures>,
+    pub(crate) by_uid: UidMap<BackoffState>,
 }
 
 /// Of one object.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Failures {
+pub(crate) struct BackoffState {
     /// In a row.
     pub(crate) count: u32,
     /// The last one was an error, and no waiting for another object.
-    by_error: bool,
+    was_error: bool,
     /// When it is tried again.
-    pub(crate) again: Option<Instant>,
+    pub(crate) retry_at: Option<Instant>,
 }
 
 impl Backoffs {
     /// The object failed, or waits for another: how long it should wait.
-    pub fn failed(&self, uid: &str) -> Duration {
-        self.again_within(LONGEST, uid, false)
+    pub fn next_delay(&self, uid: &str) -> Duration {
+        self.advance(MAX_DELAY, uid, false)
     }
 
     /// The object waits for something that people do elsewhere: how long until the next look.
-    pub fn waits_for_people(&self, uid: &str) -> Duration {
-        self.again_within(LONGEST_FOR_PEOPLE, uid, false)
+    pub fn next_user_action_delay(&self, uid: &str) -> Duration {
+        self.advance(MAX_USER_ACTION_DELAY, uid, false)
     }
 
     /// The object could not be looked after because of `error`: how long it should wait.
-    pub fn failed_by(&self, error: &Error, uid: &str) -> Duration {
-        let longest = if error.is_outage() { LONGEST_IN_OUTAGE } else { LONGEST };
-        self.again_within(longest, uid, true)
+    pub fn next_error_delay(&self, error: &Error, uid: &str) -> Duration {
+        let max_delay = if error.is_outage() { MAX_OUTAGE_DELAY } else { MAX_DELAY };
+        self.advance(max_delay, uid, true)
     }
 
-    fn again_within(&self, longest: Duration, uid: &str, by_error: bool) -> Duration {
-        self.failures.change(uid, |of_object| {
-            let delay = delay(of_object.count, longest, jitter());
-            *of_object = Failures {
-                count: of_object.count.saturating_add(1),
-                by_error,
-                again: Instant::now().checked_add(delay),
+    fn advance(&self, max_delay: Duration, uid: &str, was_error: bool) -> Duration {
+        self.by_uid.change(uid, |state| {
+            let delay = delay(state.count, max_delay, jitter());
+            *state = BackoffState {
+                count: state.count.saturating_add(1),
+                was_error,
+                retry_at: Instant::now().checked_add(delay),
             };
             delay
         })
@@ -64,25 +65,25 @@ impl Backoffs {
 
     /// How often the object has failed in a row.
     pub fn count(&self, uid: &str) -> u32 {
-        self.failures.of(uid, |failures| failures.count).unwrap_or(0)
+        self.by_uid.get_with(uid, |failures| failures.count).unwrap_or(0)
     }
 
     /// Whether the object could not be looked after, more often in a row than happens by itself.
     pub fn is_failing(&self, uid: &str) -> bool {
-        let is_failing = |failures: &Failures| failures.by_error && failures.count > QUIET_FAILURES;
-        self.failures.of(uid, is_failing).unwrap_or(false)
+        let is_failing = |failures: &BackoffState| failures.was_error && failures.count > MAX_UNREPORTED_FAILURES;
+        self.by_uid.get_with(uid, is_failing).unwrap_or(false)
     }
 
     /// The object succeeded.
-    pub fn succeeded(&self, uid: &str) {
-        self.failures.forget(uid);
+    pub fn reset(&self, uid: &str) {
+        self.by_uid.forget(uid);
     }
 }
 
 /// The delay after `failures` earlier ones, `longest` at most; `jitter` of 0 to 255 shortens it by up to a fifth.
-fn delay(failures: u32, longest: Duration, jitter: u8) -> Duration {
-    let doubled = FIRST.saturating_mul(1 << failures.min(16));
-    let full = doubled.min(longest);
+fn delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
+    let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
+    let full = doubled.min(max_delay);
     full.saturating_sub(full / 5 * u32::from(jitter) / 255)
 }
 
@@ -94,7 +95,7 @@ fn jitter() -> u8 {
 }
 
 /// The delay until just after `time` by the nodes' clocks, which may be a little behind; none once that has passed.
-pub(crate) fn until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
+pub(crate) fn delay_until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
     const SKEW_MILLIS: i64 = 1000;
     let millis = u64::try_from(time.as_millis() + SKEW_MILLIS - now.as_millisecond());
     millis.ok().map(Duration::from_millis)
@@ -107,51 +108,51 @@ mod tests {
     #[test]
     fn delays_double_up_to_five_minutes() {
         let seconds: Vec<_> = [0, 1, 2, 7, 8, 9, 1000]
-            .map(|failures| delay(failures, LONGEST, 0).as_secs())
+            .map(|failures| delay(failures, MAX_DELAY, 0).as_secs())
             .into();
         assert_eq!(seconds, [1, 2, 4, 128, 256, 300, 300]);
-        assert_eq!(delay(0, LONGEST, 255), Duration::from_millis(800));
-        assert_eq!(delay(1000, LONGEST, 255), Duration::from_mins(4));
+        assert_eq!(delay(0, MAX_DELAY, 255), Duration::from_millis(800));
+        assert_eq!(delay(1000, MAX_DELAY, 255), Duration::from_mins(4));
     }
 
     #[test]
-    fn whoever_did_what_was_asked_for_soon_sees_whether_it_helped() {
+    fn user_action_delay_stays_short() {
         let backoffs = Backoffs::default();
-        let longest = (0..20).map(|_| backoffs.waits_for_people("a")).max();
-        assert!(longest <= Some(LONGEST_FOR_PEOPLE), "{longest:?}");
+        let longest = (0..20).map(|_| backoffs.next_user_action_delay("a")).max();
+        assert!(longest <= Some(MAX_USER_ACTION_DELAY), "{longest:?}");
     }
 
     #[test]
-    fn after_an_outage_of_the_api_server_nobody_waits_for_long() {
+    fn outage_errors_use_short_delay_limit() {
         let failed = |code| {
-            let answer = kube::core::Status::failure("no", "Test").with_code(code).boxed();
-            Error::kubernetes("read it")(kube::Error::Api(answer))
+            let status = kube::core::Status::failure("no", "Test").with_code(code).boxed();
+            Error::kubernetes("read it")(kube::Error::Api(status))
         };
         let backoffs = Backoffs::default();
         for _ in 0..20 {
-            assert!(backoffs.failed_by(&failed(503), "a") <= LONGEST_IN_OUTAGE);
+            assert!(backoffs.next_error_delay(&failed(503), "a") <= MAX_OUTAGE_DELAY);
         }
-        assert!(backoffs.failed_by(&failed(403), "a") > LONGEST_IN_OUTAGE);
+        assert!(backoffs.next_error_delay(&failed(403), "a") > MAX_OUTAGE_DELAY);
     }
 
     #[test]
-    fn who_waits_for_another_object_does_not_fail() {
+    fn waiting_object_is_not_reported_as_failing() {
         let backoffs = Backoffs::default();
-        for _ in 0..=QUIET_FAILURES {
-            backoffs.failed("waits");
-            backoffs.failed_by(&Error::Randomness, "fails");
+        for _ in 0..=MAX_UNREPORTED_FAILURES {
+            backoffs.next_delay("waits");
+            backoffs.next_error_delay(&Error::Randomness, "fails");
         }
         assert_eq!(["waits", "fails"].map(|uid| backoffs.is_failing(uid)), [false, true]);
     }
 
     #[test]
-    fn success_forgets_failures() {
+    fn success_resets_backoff() {
         let backoffs = Backoffs::default();
-        assert!(backoffs.failed("a") <= Duration::from_secs(1));
-        assert!(backoffs.failed("a") > Duration::from_secs(1));
-        assert!(backoffs.failed("b") <= Duration::from_secs(1));
-        backoffs.succeeded("a");
+        assert!(backoffs.next_delay("a") <= Duration::from_secs(1));
+        assert!(backoffs.next_delay("a") > Duration::from_secs(1));
+        assert!(backoffs.next_delay("b") <= Duration::from_secs(1));
+        backoffs.reset("a");
         assert_eq!(["a", "b"].map(|uid| backoffs.count(uid)), [0, 1]);
-        assert!(backoffs.failed("a") <= Duration::from_secs(1));
+        assert!(backoffs.next_delay("a") <= Duration::from_secs(1));
     }
 }

@@ -1,7 +1,8 @@
 //! Conditions by the Kubernetes API conventions: the time moves only when the status does.
 
+pub use crate::compat::in_runtime_conditions::*;
 use confman_crds::DELIVERED;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Deserializer};
 
@@ -13,7 +14,7 @@ const MAX_MESSAGE_BYTES: usize = 4096;
 
 /// A condition before it has a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct ConditionSpec {
     /// `Ready`, `Stalled` and so on.
     pub type_: &'static str,
     /// `True`, `False` or `Unknown`.
@@ -24,7 +25,7 @@ pub struct Wanted {
     pub message: String,
 }
 
-impl Wanted {
+impl ConditionSpec {
     /// The condition `type_` with `status`.
     pub fn new(type_: &'static str, status: &'static str, reason: &str, message: impl Into<String>) -> Self {
         Self {
@@ -37,45 +38,45 @@ impl Wanted {
 }
 
 /// All is as it should be.
-pub fn ready(reason: &str, message: impl Into<String>) -> Vec<Wanted> {
-    vec![Wanted::new("Ready", "True", reason, message)]
+pub fn ready(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
+    vec![ConditionSpec::new("Ready", "True", reason, message)]
 }
 
 /// Work is going on or waits for another object; nobody has to do anything about this one.
-pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<Wanted> {
+pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     let message = message.into();
     vec![
-        Wanted::new("Ready", "False", reason, message.clone()),
-        Wanted::new("Reconciling", "True", reason, message),
+        ConditionSpec::new("Ready", "False", reason, message.clone()),
+        ConditionSpec::new("Reconciling", "True", reason, message),
     ]
 }
 
 /// It goes no further unless somebody changes something.
-pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<Wanted> {
+pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     let message = message.into();
     vec![
-        Wanted::new("Ready", "False", reason, message.clone()),
-        Wanted::new("Stalled", "True", reason, message),
+        ConditionSpec::new("Ready", "False", reason, message.clone()),
+        ConditionSpec::new("Stalled", "True", reason, message),
     ]
 }
 
 /// `wanted` as conditions; one whose status is unchanged keeps its time.
-pub fn merge(present: &[Condition], wanted: &[Wanted], generation: Option<i64>, now: &Time) -> Vec<Condition> {
-    let same = |new: &Wanted| {
-        let found = present
+pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Option<i64>, now: &Time) -> Vec<Condition> {
+    let previous_time = |new: &ConditionSpec| {
+        let found = current
             .iter()
             .find(|old| old.type_ == new.type_ && old.status == new.status);
         found.map(|old| old.last_transition_time.clone())
     };
-    wanted
+    desired
         .iter()
         .map(|new| Condition {
             type_: new.type_.to_owned(),
             status: new.status.to_owned(),
             reason: new.reason.clone(),
-            message: cut(&new.message, MAX_MESSAGE_BYTES),
+            message: truncate(&new.message, MAX_MESSAGE_BYTES),
             observed_generation: generation,
-            last_transition_time: same(new).unwrap_or_else(|| now.clone()),
+            last_transition_time: previous_time(new).unwrap_or_else(|| now.clone()),
         })
         .collect()
 }
@@ -113,7 +114,7 @@ pub(crate) enum DeliveryReason {
 
 impl DeliveryReason {
     /// That of `condition`, if it is a `Delivered`.
-    pub(crate) fn of(condition: &Condition) -> Option<Self> {
+    pub(crate) fn from_condition(condition: &Condition) -> Option<Self> {
         condition.reason.parse().ok().filter(|_| condition.type_ == DELIVERED)
     }
 
@@ -162,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_moves_only_with_the_status() {
+    fn transition_time_changes_only_with_status() {
         let at = |second| Time(jiff::Timestamp::from_second(second).expect("in range"));
         let first = merge(&[], &stalled("A", "a"), Some(1), &at(1));
         let second = merge(&first, &stalled("B", "b"), Some(2), &at(2));
@@ -178,16 +179,16 @@ mod tests {
 
     /// Argo CD and Flux judge these by the rules in `manifests/gitops`: `make gitops`.
     #[test]
-    fn the_committed_conditions_for_gitops_tools_are_current() {
+    fn committed_gitops_conditions_snapshot_is_current() {
         let at = Time(jiff::Timestamp::UNIX_EPOCH);
         let forms = [
             ("ready", ready("Serving", "all nodes serve")),
             ("reconciling", reconciling("NodesMissing", "waiting for demo-2")),
             ("stalled", stalled("PathClaimed", "another object has this path")),
         ];
-        let conditions = forms.map(|(form, wanted)| (form, merge(&[], &wanted, Some(1), &at)));
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
-        insta::with_settings!({snapshot_path => folder, prepend_module_to_snapshot => false}, {
+        let conditions = forms.map(|(form, desired)| (form, merge(&[], &desired, Some(1), &at)));
+        let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+        insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
             insta::assert_yaml_snapshot!("conditions", std::collections::BTreeMap::from(conditions));
         });
     }

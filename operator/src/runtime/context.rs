@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use k8s_openapi::NamespaceResourceScope;
 use kube::runtime::controller::Error as ControllerError;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
@@ -14,23 +14,24 @@ use tokio::sync::OnceCell;
 
 use super::admission_client::AdmissionClient;
 use super::args::{DEFAULT_NODE_IMAGE, RunArgs};
-use super::backoff::{Backoffs, QUIET_FAILURES};
-use super::caches::applied::Applied;
-use super::caches::reconciles::Looks;
-use super::caches::revisions::News;
-use super::caches::settled::Settled;
+use super::backoff::{Backoffs, MAX_UNREPORTED_FAILURES};
+use super::caches::applied::AppliedCache;
+use super::caches::reconciles::ReconcileLog;
+use super::caches::revisions::Revisions;
+use super::caches::settled::SyncedRequests;
 use super::caches::stores::Stores;
-use super::caches::unreachable::Silences;
-use super::guards::Guards;
+use super::caches::unreachable::UnreachableNodes;
+use super::guards::AdmissionGuards;
 use super::prometheus;
-use super::rate_limit::Allowance;
-use super::request_queue::Turns;
-use super::service_accounts::TokenIssuers;
+use super::rate_limit::RateLimiter;
+use super::request_queue::FairQueue;
+use super::service_accounts::TokenIssuerCache;
+pub use crate::compat::in_runtime_context::*;
 use crate::error::{Error, with_causes};
 use crate::names::FIELD_MANAGER;
-use crate::node_client::answers::Answers;
-use crate::node_client::courier::Couriers;
-use crate::telemetry::metrics::{Kind, Metrics};
+use crate::node_client::clients::NodeClients;
+use crate::node_client::result_cache::ResultCache;
+use crate::telemetry::metrics::{ControllerKind, Metrics};
 use crate::uid_map::Forget;
 
 /// API group of `SecurityContextConstraints`, which give each Kubernetes namespace ids of its own.
@@ -54,42 +55,42 @@ pub struct Context {
     /// What the controllers have seen.
     pub known: Stores,
     /// Connections to clusters.
-    pub couriers: Couriers,
+    pub couriers: NodeClients,
     /// Connection to admission, which signs stamps.
     pub admission: AdmissionClient,
     /// Delays of objects that fail.
     pub backoffs: Backoffs,
     /// How the last look at each object went.
-    pub looks: Looks,
+    pub looks: ReconcileLog,
     /// What clusters have answered of late.
-    pub answers: Answers,
+    pub answers: ResultCache,
     /// How namespaces are declared.
-    pub news: News,
+    pub news: Revisions,
     /// Requests that need nothing.
-    pub settled: Settled,
+    pub settled: SyncedRequests,
     /// Whose turn it is among requests.
-    pub turns: Turns,
+    pub turns: FairQueue,
     /// What was applied last.
-    pub applied: Applied,
+    pub applied: AppliedCache,
     /// Since when nodes have not answered.
-    pub silences: Silences,
+    pub silences: UnreachableNodes,
     /// Who issues the tokens of service accounts.
-    pub token_issuers: TokenIssuers,
+    pub token_issuers: TokenIssuerCache,
     /// Whether people's words may be relayed.
-    pub guards: Guards,
+    pub guards: AdmissionGuards,
     /// Counters.
     pub metrics: Metrics,
     /// For a status in which nothing has changed but counts.
-    pub counts: Allowance,
+    pub counts: RateLimiter,
     /// Connections to Prometheus, for the checks of rollouts.
     pub(crate) prometheus: prometheus::Clients,
-    chooses_ids: Arc<OnceCell<bool>>,
+    assigns_pod_ids: Arc<OnceCell<bool>>,
     recorder: Recorder,
-    events: Allowance,
+    event_limiter: RateLimiter,
 }
 
 /// A client for calls: each has a timeout, and what fails is tried again by the controllers, visibly.
-pub fn calling_client(config: &Config) -> kube::Result<Client> {
+pub fn request_client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.default_retry = false;
     config.connect_timeout = Some(API_TIMEOUT / 2);
@@ -102,104 +103,104 @@ pub fn calling_client(config: &Config) -> kube::Result<Client> {
 impl Context {
     /// A context over `client`.
     pub fn new(client: Client, args: &RunArgs) -> anyhow::Result<Self> {
-        let guards = Guards::unless(args.unguarded, &args.namespace)?;
+        let guards = AdmissionGuards::from_options(args.unguarded, &args.namespace)?;
         let reporter = Reporter {
             controller: FIELD_MANAGER.to_owned(),
             instance: Some(args.identity.clone()),
         };
         Ok(Self {
             recorder: Recorder::new(client.clone(), reporter),
-            events: Allowance::default(),
-            counts: Allowance::default(),
+            event_limiter: RateLimiter::default(),
+            counts: RateLimiter::default(),
             prometheus: prometheus::Clients::default(),
-            chooses_ids: Arc::default(),
+            assigns_pod_ids: Arc::default(),
             known: Stores::default(),
-            couriers: Couriers::new(client.clone(), args.nodes.clone()),
+            couriers: NodeClients::new(client.clone(), args.nodes.clone()),
             admission: AdmissionClient::new(client.clone()),
             client,
             namespace: args.namespace.clone(),
             watched: args.watch_namespace.clone(),
             node_image: DEFAULT_NODE_IMAGE.to_owned(),
             backoffs: Backoffs::default(),
-            looks: Looks::default(),
-            answers: Answers::default(),
-            news: News::default(),
-            settled: Settled::default(),
-            turns: Turns::default(),
-            applied: Applied::default(),
-            silences: Silences::default(),
-            token_issuers: TokenIssuers::default(),
+            looks: ReconcileLog::default(),
+            answers: ResultCache::default(),
+            news: Revisions::default(),
+            settled: SyncedRequests::default(),
+            turns: FairQueue::default(),
+            applied: AppliedCache::default(),
+            silences: UnreachableNodes::default(),
+            token_issuers: TokenIssuerCache::default(),
             guards,
             metrics: Metrics::default(),
         })
     }
 
     /// Whether Kubernetes chooses users and groups of pods, and refuses others: `OpenShift` does. Asked once.
-    pub async fn chooses_ids(&self) -> Result<bool, Error> {
-        let ask = async || {
+    pub async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
+        let detect = async || {
             let found = self.client.list_api_groups().await?;
             Ok(found.groups.iter().any(|group| group.name == OPENSHIFT_SECURITY))
         };
-        let known = self.chooses_ids.get_or_try_init(ask).await;
-        known.copied().map_err(Error::kubernetes("list the API groups"))
+        let cached = self.assigns_pod_ids.get_or_try_init(detect).await;
+        cached.copied().map_err(Error::kubernetes("list the API groups"))
     }
 
     /// All that is remembered of single objects.
-    fn remembered(&self) -> [&dyn Forget; 9] {
+    fn uid_caches(&self) -> [&dyn Forget; 9] {
         [
-            &self.backoffs.failures,
-            &self.looks.known,
-            &self.answers.known,
-            &self.news.heard,
-            &self.settled.known,
-            &self.applied.last,
+            &self.backoffs.by_uid,
+            &self.looks.by_uid,
+            &self.answers.by_uid,
+            &self.news.by_uid,
+            &self.settled.by_uid,
+            &self.applied.by_uid,
             &self.silences.since,
-            &self.couriers.known,
+            &self.couriers.by_uid,
             &self.prometheus.by_cluster,
         ]
     }
 
     /// The object is gone, or nothing more can happen to it: nothing about it is kept.
     pub fn forget(&self, uid: &str) {
-        self.remembered().into_iter().for_each(|known| known.forget(uid));
+        self.uid_caches().into_iter().for_each(|cache| cache.forget(uid));
     }
 
     /// Looks at `object` by `work`, and keeps how that went.
-    pub async fn look<K: Resource<DynamicType = ()>, T>(
+    pub async fn record_reconcile<K: Resource<DynamicType = ()>, T>(
         &self,
-        (kind, object): (Kind, &K),
+        (kind, object): (ControllerKind, &K),
         work: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
-        let began = Instant::now();
+        let started = Instant::now();
         self.looks.begin(kind, object);
         let result = work.await;
-        self.metrics.reconciled(kind, result.is_ok(), began.elapsed());
+        self.metrics.record_reconcile(kind, result.is_ok(), started.elapsed());
         self.looks.end(&object.uid().unwrap_or_default(), result.as_ref().err());
         result
     }
 
     /// Forgets every object that is gone: one made again under its name has another UID, and no controller misses the first.
-    pub fn forget_all_gone(&self) {
+    pub fn evict_deleted_objects(&self) {
         let known = &self.known;
-        let mut there = HashSet::new();
-        there.extend(known.clusters.state().iter().filter_map(|object| object.uid()));
-        there.extend(known.namespaces.state().iter().filter_map(|object| object.uid()));
-        there.extend(known.requests.state().iter().filter_map(|object| object.uid()));
-        there.extend(known.sets.state().iter().filter_map(|object| object.uid()));
-        self.remembered().into_iter().for_each(|known| known.keep(&there));
+        let mut live_uids = HashSet::new();
+        live_uids.extend(known.clusters.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(known.namespaces.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(known.requests.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(known.sets.state().iter().filter_map(|object| object.uid()));
+        self.uid_caches().into_iter().for_each(|known| known.keep(&live_uids));
     }
 
     /// Forgets the object that a controller found gone when it wanted to look at it again.
-    pub fn forget_gone<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
-        if let ControllerError::ObjectNotFound(gone) = error {
-            self.forget(gone.extra.uid.as_deref().unwrap_or_default());
+    pub fn evict_if_not_found<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
+        if let ControllerError::ObjectNotFound(deleted) = error {
+            self.forget(deleted.extra.uid.as_deref().unwrap_or_default());
             self.turns
-                .forget(gone.namespace.as_deref().unwrap_or_default(), &gone.name);
+                .forget(deleted.namespace.as_deref().unwrap_or_default(), &deleted.name);
         }
     }
 
     /// The objects of one kind that are looked after.
-    pub fn watched<K>(&self, client: &Client) -> Api<K>
+    pub fn watched_api<K>(&self, client: &Client) -> Api<K>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
     {
@@ -210,26 +211,29 @@ impl Context {
     }
 
     /// The objects of one kind in the Kubernetes namespace `namespace`.
-    pub(crate) fn api<K: Resource<DynamicType = (), Scope = NamespaceResourceScope>>(&self, namespace: &str) -> Api<K> {
+    pub(crate) fn namespaced_api<K: Resource<DynamicType = (), Scope = NamespaceResourceScope>>(
+        &self,
+        namespace: &str,
+    ) -> Api<K> {
         Api::namespaced(self.client.clone(), namespace)
     }
 
     /// Publishes what happened to `object`. An Event that is lost is no reason to stop: it repeats what status says. So those of
     /// a storm are left out beyond what is allowed.
-    pub async fn tell<K: Resource<DynamicType = ()>>(&self, object: &K, happened: Happened) {
-        if !self.events.take(Instant::now()) {
-            self.metrics.event_withheld();
+    pub async fn publish_event<K: Resource<DynamicType = ()>>(&self, object: &K, spec: EventSpec) {
+        if !self.event_limiter.try_acquire(Instant::now()) {
+            self.metrics.record_dropped_event();
             return;
         }
         let event = Event {
-            type_: if happened.is_warning {
+            type_: if spec.is_warning {
                 EventType::Warning
             } else {
                 EventType::Normal
             },
-            reason: happened.reason,
-            note: Some(cut(&happened.note, MAX_NOTE_BYTES)),
-            action: cut(&happened.action, 128),
+            reason: spec.reason,
+            note: Some(truncate(&spec.note, MAX_NOTE_BYTES)),
+            action: truncate(&spec.action, 128),
             secondary: None,
         };
         if let Err(error) = self.recorder.publish(&event, &object.object_ref(&())).await {
@@ -238,37 +242,37 @@ impl Context {
     }
 
     /// Tells on `object` why it is tried again and again: its owner does not read the operator's log.
-    pub async fn tell_failure<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
-        if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < QUIET_FAILURES {
+    pub async fn publish_failure_event<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
+        if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < MAX_UNREPORTED_FAILURES {
             return;
         }
-        let happened = Happened {
+        let event = EventSpec {
             is_warning: true,
             reason: "ReconcileFailed".to_owned(),
             action: error.to_string(),
             note: format!("{}; it is tried again", with_causes(error)),
         };
-        self.tell(object, happened).await;
+        self.publish_event(object, event).await;
     }
 }
 
 /// `ClusterRole` for where a cluster lives.
-pub const CLUSTER_HOST: &str = "confman-cluster-host";
+pub const CLUSTER_HOST_ROLE: &str = "confman-cluster-host";
 /// `ClusterRole` for where published values are projected to, and schemas are read from.
-pub const PROJECTOR: &str = "confman-projector";
+pub const PROJECTOR_ROLE: &str = "confman-projector";
 /// `ClusterRole` for where rollouts restart workloads.
-pub const ROLLOUT: &str = "confman-rollout";
+pub const ROLLOUT_ROLE: &str = "confman-rollout";
 /// `ClusterRole` for where the Secrets of webhooks are.
-pub const SECRET_READER: &str = "confman-secret-reader";
+pub const SECRET_READER_ROLE: &str = "confman-secret-reader";
 
 /// How to let the operator of `operator_namespace` work in the Kubernetes namespace `namespace`, as `role` says.
-pub fn let_in(namespace: &str, operator_namespace: &str, role: &str) -> String {
-    let command = how_to_bind(namespace, operator_namespace, role);
+pub fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &str) -> String {
+    let command = role_binding_command(namespace, operator_namespace, role);
     format!("the operator has no RBAC permissions in this Kubernetes namespace. Grant them: {command}")
 }
 
 /// The command that gives the operator a `ClusterRole` in the Kubernetes namespace `namespace`, by a binding of the same name.
-pub fn how_to_bind(namespace: &str, operator_namespace: &str, role: &str) -> String {
+pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &str) -> String {
     format!(
         "kubectl -n {namespace} create rolebinding {role} --clusterrole={role} \
          --serviceaccount={operator_namespace}:confman-operator"
@@ -277,7 +281,7 @@ pub fn how_to_bind(namespace: &str, operator_namespace: &str, role: &str) -> Str
 
 /// Something that happened to an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Happened {
+pub struct EventSpec {
     /// Whether somebody should look.
     pub is_warning: bool,
     /// One word.
@@ -289,7 +293,7 @@ pub struct Happened {
 }
 
 /// A context that is shared.
-pub type Shared = Arc<Context>;
+pub type SharedContext = Arc<Context>;
 
 #[cfg(test)]
 pub(crate) mod tests {
@@ -298,7 +302,7 @@ pub(crate) mod tests {
     use super::*;
 
     /// A context whose API server never answers, and that server's socket.
-    pub(crate) fn unanswered() -> (Context, TcpListener) {
+    pub(crate) fn context_with_unresponsive_api() -> (Context, TcpListener) {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = listener.local_addr().expect("an address");
         let config = Config::new(format!("http://{address}").parse().expect("a URL"));

@@ -12,17 +12,17 @@ use axum::routing::get;
 use axum::{Json, Router};
 use serde::Serialize;
 
-use super::backoff::Failures;
-use super::caches::reconciles::Look;
+use super::backoff::BackoffState;
+use super::caches::reconciles::ReconcileState;
 use super::context::Context;
 
 /// Most objects on the page; those that fail come first.
-const MOST: usize = 1000;
+const MAX_OBJECTS: usize = 1000;
 
 /// The page.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Page {
+struct DebugPage {
     /// Whether this process works, or waits for its turn.
     leads: bool,
     /// Why nothing that people write is relayed; none while all is as installed, and where nobody looks.
@@ -31,12 +31,12 @@ struct Page {
     requests_waiting: usize,
     /// Objects beyond those that are listed.
     more: usize,
-    objects: Vec<Object>,
+    objects: Vec<ObjectReport>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Object {
+struct ObjectReport {
     kind: String,
     namespace: String,
     name: String,
@@ -60,23 +60,23 @@ struct Object {
     again_in_seconds: Option<u64>,
 }
 
-impl Object {
-    fn of(look: &Look, failures: Failures) -> Self {
-        let last = look.last.as_ref();
-        let again = failures
-            .again
-            .map(|again| again.saturating_duration_since(Instant::now()));
+impl ObjectReport {
+    fn new(state: &ReconcileState, failures: BackoffState) -> Self {
+        let last = state.last.as_ref();
+        let retry_in = failures
+            .retry_at
+            .map(|retry_in| retry_in.saturating_duration_since(Instant::now()));
         Self {
-            kind: format!("{:?}", look.kind),
-            namespace: look.namespace.clone(),
-            name: look.name.clone(),
-            busy_milliseconds: look.since.map(|since| since.elapsed().as_millis()),
+            kind: format!("{:?}", state.kind),
+            namespace: state.namespace.clone(),
+            name: state.name.clone(),
+            busy_milliseconds: state.running_since.map(|since| since.elapsed().as_millis()),
             result: last.map(|last| if last.error.is_some() { "Failed" } else { "Done" }),
             error: last.and_then(|last| last.error.clone()),
-            ended_seconds_ago: last.map(|last| last.at.elapsed().as_secs()),
-            took_milliseconds: last.map(|last| last.took.as_millis()),
+            ended_seconds_ago: last.map(|last| last.finished_at.elapsed().as_secs()),
+            took_milliseconds: last.map(|last| last.duration.as_millis()),
             tries: failures.count,
-            again_in_seconds: again.map(|again| again.as_secs()),
+            again_in_seconds: retry_in.map(|retry_in| retry_in.as_secs()),
         }
     }
 }
@@ -86,7 +86,7 @@ pub fn router(context: &Context) -> Router {
     let context = context.clone();
     let show = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
         if caller.ip().is_loopback() {
-            Json(page(&context)).into_response()
+            Json(build_page(&context)).into_response()
         } else {
             (StatusCode::FORBIDDEN, "shown through `kubectl port-forward` only\n").into_response()
         }
@@ -94,24 +94,24 @@ pub fn router(context: &Context) -> Router {
     Router::new().route("/debug", get(show))
 }
 
-fn page(context: &Context) -> Page {
+fn build_page(context: &Context) -> DebugPage {
     let failures = |uid: &str| {
         context
             .backoffs
-            .failures
-            .of(uid, |failures| *failures)
+            .by_uid
+            .get_with(uid, |failures| *failures)
             .unwrap_or_default()
     };
-    let looks: Vec<_> = context
+    let states: Vec<_> = context
         .looks
-        .known
-        .with(|all| all.iter().map(|(uid, look)| (uid.clone(), look.clone())).collect());
-    let mut objects: Vec<_> = looks
+        .by_uid
+        .with(|all| all.iter().map(|(uid, state)| (uid.clone(), state.clone())).collect());
+    let mut objects: Vec<_> = states
         .iter()
-        .map(|(uid, look)| Object::of(look, failures(uid)))
+        .map(|(uid, state)| ObjectReport::new(state, failures(uid)))
         .collect();
     objects.sort_by(|one, other| {
-        let place = |object: &Object| {
+        let sort_key = |object: &ObjectReport| {
             (
                 object.result != Some("Failed"),
                 Reverse(object.tries),
@@ -120,15 +120,15 @@ fn page(context: &Context) -> Page {
                 object.name.clone(),
             )
         };
-        place(one).cmp(&place(other))
+        sort_key(one).cmp(&sort_key(other))
     });
-    let more = objects.len().saturating_sub(MOST);
-    objects.truncate(MOST);
+    let more = objects.len().saturating_sub(MAX_OBJECTS);
+    objects.truncate(MAX_OBJECTS);
     let leads = context.metrics.is_leading();
-    Page {
+    DebugPage {
         leads,
         // Who waits for its turn has not looked.
-        not_guarded: context.guards.wrong().filter(|_| leads),
+        not_guarded: context.guards.violation().filter(|_| leads),
         requests_waiting: context.turns.queued(),
         more,
         objects,
@@ -146,62 +146,62 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::error::{CourierError, Error};
+    use crate::error::{Error, NodeClientError};
     use crate::runtime::args::RunArgs;
-    use crate::telemetry::metrics::Kind;
+    use crate::telemetry::metrics::ControllerKind;
 
     /// A value, a Secret, or a part of one.
-    const HIDDEN: &str = "open-sesame";
+    const SENSITIVE: &str = "open-sesame";
 
     #[derive(clap::Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         args: RunArgs,
     }
 
     fn context() -> Context {
         let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().expect("a URL")));
-        let line = Line::try_parse_from(["run", "--unguarded"]).expect("it makes sense");
+        let line = CommandLine::try_parse_from(["run", "--unguarded"]).expect("it makes sense");
         Context::new(client.expect("a client"), &line.args).expect("a context")
     }
 
     fn request(name: &str) -> PublishRequest {
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
             "metadata": {"name": name, "namespace": "config", "uid": name}, "spec": {"namespaceRef": {"name": "payments"},
-                "key": "password", "operation": "Put", "text": HIDDEN, "reason": HIDDEN}, "status": {"diff": HIDDEN}});
+                "key": "password", "operation": "Put", "text": SENSITIVE, "reason": SENSITIVE}, "status": {"diff": SENSITIVE}});
         serde_json::from_value(object).expect("a request")
     }
 
-    fn shown(context: &Context) -> Value {
-        serde_json::to_value(page(context)).expect("the page is JSON")
+    fn page_json(context: &Context) -> Value {
+        serde_json::to_value(build_page(context)).expect("the page is JSON")
     }
 
     #[tokio::test]
-    async fn neither_a_secret_nor_a_value_is_on_the_page_whatever_fails() {
-        let answer = kube::Error::Api(Status::failure(HIDDEN, HIDDEN).with_code(422).boxed());
-        let problem = || Box::new(Problem::new(ProblemType::ValidationFailed, HIDDEN));
+    async fn page_never_shows_values_or_secrets_from_errors() {
+        let api_error = kube::Error::Api(Status::failure(SENSITIVE, SENSITIVE).with_code(422).boxed());
+        let problem = || Box::new(Problem::new(ProblemType::ValidationFailed, SENSITIVE));
         let failures = [
-            Error::kubernetes("write it")(answer),
-            Error::kubernetes("read it")(kube::Error::Service(HIDDEN.into())),
+            Error::kubernetes("write it")(api_error),
+            Error::kubernetes("read it")(kube::Error::Service(SENSITIVE.into())),
             Error::node("submit it")(ClientError::Problem(problem())),
-            Error::node("ask it")(ClientError::Unreachable(HIDDEN.to_owned())),
+            Error::node("ask it")(ClientError::Unreachable(SENSITIVE.to_owned())),
             Error::DamagedSecret {
                 name: "demo-ca".to_owned(),
-                detail: HIDDEN.to_owned(),
+                detail: SENSITIVE.to_owned(),
             },
-            Error::Courier(CourierError::Missing("demo-courier".to_owned())),
+            Error::Courier(NodeClientError::Missing("demo-courier".to_owned())),
         ];
         let context = context();
         let count = failures.len();
         for (index, error) in failures.into_iter().enumerate() {
             let object = request(&format!("number-{index}"));
-            let looked = context
-                .look((Kind::PublishRequest, &object), async { Err::<(), _>(error) })
+            let result = context
+                .record_reconcile((ControllerKind::PublishRequest, &object), async { Err::<(), _>(error) })
                 .await;
-            looked.expect_err("it fails");
+            result.expect_err("it fails");
         }
-        let shown = shown(&context);
-        assert!(!shown.to_string().contains(HIDDEN), "{shown}");
+        let shown = page_json(&context);
+        assert!(!shown.to_string().contains(SENSITIVE), "{shown}");
         let objects = shown["objects"].as_array().expect("objects");
         assert_eq!(objects.len(), count);
         assert_eq!(objects[0]["error"], "write it: answer 422");
@@ -209,25 +209,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_page_says_who_fails_who_is_looked_at_and_forgets_who_is_gone() {
+    async fn page_lists_failing_and_busy_but_not_deleted_objects() {
         let context = context();
         let (good, bad, busy, gone) = (request("good"), request("bad"), request("busy"), request("gone"));
         for object in [&good, &bad] {
-            let looked = context.look((Kind::PublishRequest, object), async { Ok(()) }).await;
-            looked.expect("it goes well");
+            let result = context
+                .record_reconcile((ControllerKind::PublishRequest, object), async { Ok(()) })
+                .await;
+            result.expect("it goes well");
         }
-        context.backoffs.failed("bad");
-        context.backoffs.failed("bad");
-        context.looks.begin(Kind::PublishRequest, &busy);
-        let ends = async {
+        context.backoffs.next_delay("bad");
+        context.backoffs.next_delay("bad");
+        context.looks.begin(ControllerKind::PublishRequest, &busy);
+        let evict = async {
             context.forget("gone");
             Ok(())
         };
         context
-            .look((Kind::PublishRequest, &gone), ends)
+            .record_reconcile((ControllerKind::PublishRequest, &gone), evict)
             .await
             .expect("it goes well");
-        let shown = shown(&context);
+        let shown = page_json(&context);
         assert_eq!(shown["leads"], false);
         let objects = shown["objects"].as_array().expect("objects");
         let names: Vec<_> = objects

@@ -13,15 +13,15 @@ use tokio_util::sync::CancellationToken;
 
 /// Name of the Lease.
 pub const NAME: &str = "confman-operator";
-const DURATION_S: i32 = 15;
-const DURATION: Duration = Duration::from_secs(15);
+const LEASE_DURATION_SECONDS: i32 = 15;
+const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// A holder that could not renew for so long stops.
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// One call, of several within the deadline.
-const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Writes in one try, if others write in between.
-const TRIES: u32 = 3;
+const MAX_WRITE_ATTEMPTS: u32 = 3;
 
 /// A turn at leading.
 #[derive(Clone)]
@@ -32,7 +32,7 @@ pub struct LeaseLock {
 
 /// Why a try did not succeed.
 #[derive(Debug, thiserror::Error)]
-enum TryError {
+enum LeaseError {
     #[error("the API server failed")]
     Api(#[from] kube::Error),
     #[error("somebody else writes it at the same time")]
@@ -42,7 +42,7 @@ enum TryError {
 }
 
 /// The record of another holder, and since when it has not changed.
-struct Seen {
+struct ObservedRecord {
     spec: LeaseSpec,
     since: Instant,
 }
@@ -58,9 +58,9 @@ impl LeaseLock {
 
     /// Waits until this process leads; false when `stop` came first.
     pub async fn acquire(&self, stop: &CancellationToken) -> bool {
-        let mut seen = None;
+        let mut observed = None;
         loop {
-            match self.try_once(&mut seen).await {
+            match self.try_acquire_or_renew(&mut observed).await {
                 Ok(true) => return true,
                 Ok(false) => {}
                 Err(error) => {
@@ -68,7 +68,11 @@ impl LeaseLock {
                     tracing::warn!(error, "the lease could not be acquired; retrying");
                 }
             }
-            if stop.run_until_cancelled(tokio::time::sleep(RETRY)).await.is_none() {
+            if stop
+                .run_until_cancelled(tokio::time::sleep(RETRY_INTERVAL))
+                .await
+                .is_none()
+            {
                 return false;
             }
         }
@@ -79,19 +83,19 @@ impl LeaseLock {
         let mut renewed = Instant::now();
         loop {
             // Others count from when the record was written: that was after the call began.
-            let began = Instant::now();
-            let left = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
-            match tokio::time::timeout(left, self.try_once(&mut None)).await {
-                Ok(Ok(true)) => renewed = began,
+            let started = Instant::now();
+            let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
+            match tokio::time::timeout(remaining, self.try_acquire_or_renew(&mut None)).await {
+                Ok(Ok(true)) => renewed = started,
                 Ok(Ok(false)) | Err(_) => return,
                 Ok(Err(error)) => {
                     let error = crate::error::with_causes(&error);
                     tracing::warn!(error, "the lease could not be renewed");
                 }
             }
-            let left = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
+            let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
             if stop
-                .run_until_cancelled(tokio::time::sleep(RETRY.min(left)))
+                .run_until_cancelled(tokio::time::sleep(RETRY_INTERVAL.min(remaining)))
                 .await
                 .is_none()
             {
@@ -102,7 +106,7 @@ impl LeaseLock {
 
     /// Gives the lease back, so that another one can begin at once.
     pub async fn release(&self) {
-        let released = tokio::time::timeout(CALL_TIMEOUT, async {
+        let released = tokio::time::timeout(ATTEMPT_TIMEOUT, async {
             let lease = self.api.get(NAME).await?;
             if holder(&lease) != Some(self.identity.as_str()) {
                 return Ok(());
@@ -122,17 +126,17 @@ impl LeaseLock {
     }
 
     /// Takes or renews the lease; false if another one holds it.
-    async fn try_once(&self, seen: &mut Option<Seen>) -> Result<bool, TryError> {
-        tokio::time::timeout(CALL_TIMEOUT, self.try_now(seen)).await?
+    async fn try_acquire_or_renew(&self, observed: &mut Option<ObservedRecord>) -> Result<bool, LeaseError> {
+        tokio::time::timeout(ATTEMPT_TIMEOUT, self.try_write_lease(observed)).await?
     }
 
-    async fn try_now(&self, seen: &mut Option<Seen>) -> Result<bool, TryError> {
-        for _ in 0..TRIES {
+    async fn try_write_lease(&self, observed: &mut Option<ObservedRecord>) -> Result<bool, LeaseError> {
+        for _ in 0..MAX_WRITE_ATTEMPTS {
             let lease = self.api.get_opt(NAME).await?;
-            if lease.as_ref().is_some_and(|lease| !self.may_take(lease, seen)) {
+            if lease.as_ref().is_some_and(|lease| !self.can_acquire(lease, observed)) {
                 return Ok(false);
             }
-            let record = self.record(lease.as_ref());
+            let record = self.desired_lease(lease.as_ref());
             // The resource version makes sure that nobody else has taken it since it was read.
             let written = match lease {
                 Some(_) => self.api.replace(NAME, &PostParams::default(), &record).await,
@@ -141,22 +145,22 @@ impl LeaseLock {
             match written {
                 Ok(_) => return Ok(true),
                 // Another one took it, or an earlier call of this one came late: the record says which.
-                Err(kube::Error::Api(answer)) if answer.code == 409 => {}
+                Err(kube::Error::Api(status)) if status.code == 409 => {}
                 Err(error) => return Err(error.into()),
             }
         }
-        Err(TryError::Conflict)
+        Err(LeaseError::Conflict)
     }
 
-    fn may_take(&self, lease: &Lease, seen: &mut Option<Seen>) -> bool {
+    fn can_acquire(&self, lease: &Lease, observed: &mut Option<ObservedRecord>) -> bool {
         let spec = lease.spec.clone().unwrap_or_default();
         match holder(lease) {
             None => true,
             Some(name) if name == self.identity => true,
-            Some(_) => match seen {
-                Some(known) if known.spec == spec => known.since.elapsed() > DURATION,
+            Some(_) => match observed {
+                Some(previous) if previous.spec == spec => previous.since.elapsed() > LEASE_DURATION,
                 Some(_) | None => {
-                    *seen = Some(Seen {
+                    *observed = Some(ObservedRecord {
                         spec,
                         since: Instant::now(),
                     });
@@ -166,11 +170,11 @@ impl LeaseLock {
         }
     }
 
-    fn record(&self, present: Option<&Lease>) -> Lease {
+    fn desired_lease(&self, current: Option<&Lease>) -> Lease {
         let now = MicroTime(jiff::Timestamp::now());
-        let spec = present.and_then(|lease| lease.spec.clone()).unwrap_or_default();
+        let spec = current.and_then(|lease| lease.spec.clone()).unwrap_or_default();
         let is_renewal = spec.holder_identity.as_deref() == Some(self.identity.as_str());
-        let metadata = present.map_or_else(
+        let metadata = current.map_or_else(
             || ObjectMeta {
                 name: Some(NAME.to_owned()),
                 ..ObjectMeta::default()
@@ -181,7 +185,7 @@ impl LeaseLock {
             metadata,
             spec: Some(LeaseSpec {
                 holder_identity: Some(self.identity.clone()),
-                lease_duration_seconds: Some(DURATION_S),
+                lease_duration_seconds: Some(LEASE_DURATION_SECONDS),
                 acquire_time: if is_renewal {
                     spec.acquire_time
                 } else {

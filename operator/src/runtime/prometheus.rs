@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use confman_crds::{ConfmanCluster, Prometheus as Settings};
-use confman_translate::text::{cut, printable};
+use confman_translate::text::{escape_unprintable, truncate};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
@@ -25,9 +25,9 @@ use crate::uid_map::UidMap;
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
 /// Queries to one cluster's Prometheus at a time.
-const SLOTS: usize = 8;
+const MAX_CONCURRENT_QUERIES: usize = 8;
 /// A slot is used at most once in this time, which makes 20 queries a second.
-const SLOT_TIME: Duration = Duration::from_millis(400);
+const MIN_PERMIT_HOLD: Duration = Duration::from_millis(400);
 /// Resolution of a query over a range.
 const STEP: &str = "15s";
 /// A client is built anew after this, with the token and CA that its Secret has then.
@@ -56,7 +56,7 @@ impl Clients {
         let Some(settings) = &cluster.spec.prometheus else {
             return Err(format!("ConfmanCluster {name} has no spec.prometheus"));
         };
-        let cached = self.by_cluster.of(&uid, Clone::clone);
+        let cached = self.by_cluster.get_with(&uid, Clone::clone);
         if let Some((built_for, built, client)) = &cached
             && built_for == settings
             && built.elapsed() < CLIENT_LIFETIME
@@ -78,7 +78,7 @@ impl Clients {
         let mut client =
             connected.map_err(|error| format!("spec.prometheus of ConfmanCluster {name}: {}", with_causes(&*error)))?;
         if let Some((_, _, earlier)) = cached {
-            client.slots = earlier.slots;
+            client.permits = earlier.permits;
         }
         self.by_cluster
             .set(&uid, (settings.clone(), Instant::now(), client.clone()));
@@ -91,7 +91,7 @@ impl Clients {
 pub(crate) struct Client {
     http: reqwest::Client,
     url: Url,
-    slots: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 #[derive(Deserialize)]
@@ -141,21 +141,21 @@ impl Client {
             .default_headers(headers)
             .timeout(TIMEOUT)
             .build()?;
-        let slots = Arc::new(Semaphore::new(SLOTS));
-        Ok(Self { http, url, slots })
+        let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
+        Ok(Self { http, url, permits })
     }
 
     /// Every value of every series of the result, or why there is none.
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
-        let slot = tokio::time::timeout(TIMEOUT, self.slots.clone().acquire_owned()).await;
-        let Ok(Ok(slot)) = slot else {
+        let permit = tokio::time::timeout(TIMEOUT, self.permits.clone().acquire_owned()).await;
+        let Ok(Ok(permit)) = permit else {
             return Err("too many queries are waiting for Prometheus".to_owned());
         };
-        let free_at = tokio::time::Instant::now() + SLOT_TIME;
+        let free_at = tokio::time::Instant::now() + MIN_PERMIT_HOLD;
         let result = self.send(query).await;
         tokio::spawn(async move {
             tokio::time::sleep_until(free_at).await;
-            drop(slot);
+            drop(permit);
         });
         result
     }
@@ -182,16 +182,16 @@ impl Client {
                 ));
             }
         }
-        values(response.status(), &body)
+        parse_values(response.status(), &body)
     }
 }
 
 /// Only the `error` of a Prometheus response is repeated: another server's body is not for those who read the status.
-fn values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
+fn parse_values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
     let unexpected = || format!("Prometheus answers with status {status} and no query result");
     let response: Response = serde_json::from_slice(body).map_err(|_| unexpected())?;
     if let Some(error) = response.error {
-        let error = cut(&printable(&error), MAX_ERROR_BYTES);
+        let error = truncate(&escape_unprintable(&error), MAX_ERROR_BYTES);
         return Err(format!("Prometheus refuses the query: {error}"));
     }
     let matrix = response.data.filter(|_| status.is_success()).ok_or_else(unexpected)?;
@@ -210,11 +210,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn responses_give_values_or_a_cause() {
+    fn response_parses_to_values_or_error() {
         let matrix =
             |series: &str| format!(r#"{{"status":"success","data":{{"resultType":"matrix","result":[{series}]}}}}"#);
         let parsed =
-            |status, body: &str| values(http::StatusCode::from_u16(status).expect("a status"), body.as_bytes());
+            |status, body: &str| parse_values(http::StatusCode::from_u16(status).expect("a status"), body.as_bytes());
         let two =
             r#"{"metric":{},"values":[[1.5,"0.25"],[16.5,"+Inf"]]},{"metric":{"a":"b"},"values":[[1.5,"1e-07"]]}"#;
         assert_eq!(parsed(200, &matrix(two)), Ok(vec![0.25, f64::INFINITY, 1e-7]));
@@ -245,7 +245,7 @@ mod tests {
 
     /// Prometheus itself neither redirects nor floods; `make rollouts` queries a real one.
     #[tokio::test]
-    async fn the_token_is_sent_and_redirects_and_large_results_are_refused() {
+    async fn client_sends_token_and_rejects_redirects_and_large_bodies() {
         let echo = async |headers: HeaderMap, RawQuery(query): RawQuery| {
             let error = format!("{:?} {}", headers[AUTHORIZATION], query.unwrap_or_default());
             serde_json::json!({"error": error}).to_string()

@@ -4,29 +4,30 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+pub use crate::compat::in_runtime_rate_limit::*;
 use parking_lot::Mutex;
 
 const BURST: u32 = 100;
 /// Time in which one more is allowed.
-const EACH: Duration = Duration::from_millis(200);
+const REFILL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Allowed until it is used up, and again after a while. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Allowance {
+pub struct RateLimiter {
     /// When it would be whole again.
-    whole_at: Arc<Mutex<Option<Instant>>>,
+    full_at: Arc<Mutex<Option<Instant>>>,
 }
 
-impl Allowance {
+impl RateLimiter {
     /// Takes one of those that are allowed at `now`; false if there is none left.
-    pub fn take(&self, now: Instant) -> bool {
-        let mut whole_at = self.whole_at.lock();
-        let next = whole_at.unwrap_or(now).max(now) + EACH;
-        let is_left = next <= now + EACH * BURST;
-        if is_left {
-            *whole_at = Some(next);
+    pub fn try_acquire(&self, now: Instant) -> bool {
+        let mut full_at = self.full_at.lock();
+        let next = full_at.unwrap_or(now).max(now) + REFILL_INTERVAL;
+        let is_available = next <= now + REFILL_INTERVAL * BURST;
+        if is_available {
+            *full_at = Some(next);
         }
-        is_left
+        is_available
     }
 }
 
@@ -35,10 +36,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_burst_is_allowed_and_then_five_a_second() {
-        let (allowance, now) = (Allowance::default(), Instant::now());
+    fn allows_burst_then_five_per_second() {
+        let (limiter, now) = (RateLimiter::default(), Instant::now());
         let taken = |at: Instant| {
-            std::iter::repeat_with(|| allowance.take(at))
+            std::iter::repeat_with(|| limiter.try_acquire(at))
                 .take_while(|taken| *taken)
                 .count()
         };

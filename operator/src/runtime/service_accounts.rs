@@ -8,10 +8,11 @@ use kube::Client;
 use serde::Deserialize;
 use tokio::sync::Mutex;
 
+pub use crate::compat::in_runtime_service_accounts::*;
 use crate::error::with_causes;
 
 /// EKS rotates its keys weekly, and tokens of a new key may fail until nodes have it. A cluster that is made or an operator that starts waits for the first answer only.
-const ASK_AGAIN: Duration = Duration::from_secs(30);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An issuer and its public keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,42 +33,42 @@ impl TokenIssuer {
 
 /// The issuer that the API server named last. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct TokenIssuers {
-    last: Arc<Mutex<Last>>,
+pub struct TokenIssuerCache {
+    state: Arc<Mutex<CacheState>>,
 }
 
 #[derive(Default)]
-struct Last {
-    asked: Option<Instant>,
-    known: Option<TokenIssuer>,
-    is_told: bool,
+struct CacheState {
+    fetched_at: Option<Instant>,
+    issuer: Option<TokenIssuer>,
+    has_warned: bool,
 }
 
-impl TokenIssuers {
+impl TokenIssuerCache {
     /// The issuer; none while the API server has never named one, which is no reason for a cluster to wait.
     pub async fn get(&self, client: &Client) -> Option<TokenIssuer> {
-        let mut last = self.last.lock().await;
-        if last.asked.is_some_and(|at| at.elapsed() < ASK_AGAIN) {
-            return last.known.clone();
+        let mut state = self.state.lock().await;
+        if state.fetched_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL) {
+            return state.issuer.clone();
         }
-        match ask(client).await {
+        match discover_issuer(client).await {
             Ok(issuer) => {
-                last.known = Some(issuer);
-                last.is_told = false;
+                state.issuer = Some(issuer);
+                state.has_warned = false;
             }
             Err(error) => {
-                if !last.is_told {
+                if !state.has_warned {
                     let error = with_causes(&error);
                     tracing::warn!(
                         error,
                         "the API server does not name the issuer of ServiceAccount tokens; nodes trust the one they know"
                     );
                 }
-                last.is_told = true;
+                state.has_warned = true;
             }
         }
-        last.asked = Some(Instant::now());
-        last.known.clone()
+        state.fetched_at = Some(Instant::now());
+        state.issuer.clone()
     }
 }
 
@@ -76,7 +77,7 @@ struct Discovery {
     issuer: String,
 }
 
-async fn ask(client: &Client) -> kube::Result<TokenIssuer> {
+async fn discover_issuer(client: &Client) -> kube::Result<TokenIssuer> {
     let get = |path| {
         http::Request::get(path)
             .body(Vec::new())

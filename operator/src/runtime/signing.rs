@@ -4,13 +4,13 @@ use confman_api::client::OperatorClient;
 use confman_api::internal::{RegisterStampKey, ReviewOf, ReviewRequest, StampKey};
 use confman_api::stamp::{GovernanceStatement, Signed, Statement};
 use confman_translate::mac::mac_of;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use kube::{Resource, ResourceExt as _};
 
 use super::context::Context;
 use super::guards::NOT_ENFORCED;
 use crate::error::Error;
-use crate::node_client::verdict::{Verdict, verdict};
+use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::signing_api::SignRequest;
 use crate::stamp_keys;
 
@@ -19,24 +19,24 @@ pub(crate) const ADMISSION_UNAVAILABLE: &str = "AdmissionUnavailable";
 const MAX_CAUSE_BYTES: usize = 700;
 
 /// Gets signatures for the stamps of one object.
-pub(crate) struct Signing<'a> {
+pub(crate) struct StampSigner<'a> {
     context: &'a Context,
-    courier: &'a OperatorClient,
+    client: &'a OperatorClient,
     resource: String,
     namespace: String,
     name: String,
 }
 
-impl<'a> Signing<'a> {
+impl<'a> StampSigner<'a> {
     /// For `object`, whose cluster `courier` speaks with.
-    pub(crate) fn of<K: Resource<DynamicType = ()>>(
+    pub(crate) fn new<K: Resource<DynamicType = ()>>(
         object: &K,
-        courier: &'a OperatorClient,
+        client: &'a OperatorClient,
         context: &'a Context,
     ) -> Self {
         Self {
             context,
-            courier,
+            client,
             resource: K::plural(&()).into_owned(),
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
@@ -47,8 +47,8 @@ impl<'a> Signing<'a> {
     ///
     /// # Errors
     /// [`Error::Unsigned`] while admission cannot sign.
-    pub(crate) async fn sign<S: Statement>(&self, stamp: &mut Signed<S>) -> Result<Verdict<()>, Error> {
-        if let Some(message) = self.context.guards.wrong_in(&self.namespace) {
+    pub(crate) async fn sign<S: Statement>(&self, stamp: &mut Signed<S>) -> Result<CommandResult<()>, Error> {
+        if let Some(message) = self.context.guards.violation_in(&self.namespace) {
             let reason = NOT_ENFORCED;
             return Err(Error::Unsigned { reason, message });
         }
@@ -56,13 +56,13 @@ impl<'a> Signing<'a> {
         // once their key is retired.
         let is_signed = mac_of(stamp).is_none();
         if is_signed && S::KIND == GovernanceStatement::KIND {
-            return Ok(Verdict::Accepted(()));
+            return Ok(CommandResult::Accepted(()));
         }
-        let known = self.courier.stamp_keys().await;
-        let known = known.map_err(Error::node("list the stamp keys"))?;
-        let is_retired = |key: &StampKey| key.key_id == stamp.key_id && stamp_keys::has_ended(key);
-        if is_signed && !known.iter().any(is_retired) {
-            return Ok(Verdict::Accepted(()));
+        let cluster_keys = self.client.stamp_keys().await;
+        let cluster_keys = cluster_keys.map_err(Error::node("list the stamp keys"))?;
+        let is_retired = |key: &StampKey| key.key_id == stamp.key_id && stamp_keys::is_expired(key);
+        if is_signed && !cluster_keys.iter().any(is_retired) {
+            return Ok(CommandResult::Accepted(()));
         }
         let request = SignRequest {
             resource: self.resource.clone(),
@@ -70,32 +70,32 @@ impl<'a> Signing<'a> {
             name: self.name.clone(),
             mac: stamp.signature.clone(),
         };
-        let answer = self.context.admission.sign(&request).await;
-        let response = match answer.map_err(|error| unavailable(&error))? {
-            Verdict::Accepted(response) => response,
-            Verdict::Refused(reason, message) => return Ok(Verdict::Refused(reason, message)),
+        let result = self.context.admission.sign(&request).await;
+        let response = match result.map_err(|error| admission_unavailable(&error))? {
+            CommandResult::Accepted(response) => response,
+            CommandResult::Refused(reason, message) => return Ok(CommandResult::Refused(reason, message)),
         };
         // After an upgrade a new key signs at once, perhaps before the cluster's controller has registered it.
-        for key in stamp_keys::learnable(response.vouchers, &known) {
-            let answer = self.courier.register_stamp_key(&RegisterStampKey { key }).await;
+        for key in stamp_keys::registrable_vouchers(response.vouchers, &cluster_keys) {
+            let result = self.client.register_stamp_key(&RegisterStampKey { key }).await;
             // If the key is refused, so is the stamp, which says more.
-            verdict(answer, "register a stamp key")?;
+            classify_response(result, "register a stamp key")?;
         }
         (stamp.key_id, stamp.signature) = (response.key_id, response.signature);
-        Ok(Verdict::Accepted(()))
+        Ok(CommandResult::Accepted(()))
     }
 
     /// The same for the stamp of a review.
-    pub(crate) async fn sign_review(&self, command: &mut ReviewRequest) -> Result<Verdict<()>, Error> {
+    pub(crate) async fn sign_review(&self, command: &mut ReviewRequest) -> Result<CommandResult<()>, Error> {
         match &mut command.review {
             ReviewOf::Stamped(stamp) => self.sign(stamp.as_mut()).await,
-            ReviewOf::Authenticated(_) => Ok(Verdict::Accepted(())),
+            ReviewOf::Authenticated(_) => Ok(CommandResult::Accepted(())),
         }
     }
 }
 
-fn unavailable(error: &anyhow::Error) -> Error {
-    let cause = cut(&format!("{error:#}"), MAX_CAUSE_BYTES);
+fn admission_unavailable(error: &anyhow::Error) -> Error {
+    let cause = truncate(&format!("{error:#}"), MAX_CAUSE_BYTES);
     Error::Unsigned {
         reason: ADMISSION_UNAVAILABLE,
         message: format!(

@@ -6,45 +6,46 @@ use confman_crds::{ConfmanCluster, Requests};
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Preconditions};
 
+pub use crate::compat::in_tasks_expiry::*;
 use crate::error::Error;
-use crate::names::Names;
+use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
 
 /// Most objects that are removed at once: the next look comes soon, and the API server has other work.
-const AT_ONCE: usize = 200;
+const MAX_DELETES_PER_RUN: usize = 200;
 
 /// Removes what has been decided for longer than `cluster` keeps it.
-pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
+pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
     let Some(ttl) = cluster.spec.requests.as_ref().and_then(Requests::ttl) else {
         return Ok(());
     };
     let now = jiff::Timestamp::now();
-    let (known, names) = (&context.known, Some(Names::of(cluster)));
-    let over = known
+    let (stores, names) = (&context.known, Some(ClusterNames::for_cluster(cluster)));
+    let expired = stores
         .requests
-        .state_filter(|seen| is_expired(seen, ttl, now) && known.cluster_of(seen) == names);
-    for seen in over.iter().take(AT_ONCE) {
+        .state_filter(|request| is_expired(request, ttl, now) && stores.cluster_of(request) == names);
+    for request in expired.iter().take(MAX_DELETES_PER_RUN) {
         let params = DeleteParams::default().preconditions(Preconditions {
-            uid: seen.uid(),
-            resource_version: seen.resource_version(),
+            uid: request.uid(),
+            resource_version: request.resource_version(),
         });
-        let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
-        let api = context.api::<RequestSummary>(&namespace);
+        let (namespace, name) = (request.namespace().unwrap_or_default(), request.name_any());
+        let api = context.namespaced_api::<RequestSummary>(&namespace);
         match api.delete(&name, &params).await {
             Ok(_) => tracing::info!(namespace, name, "deleted an expired request"),
             // Somebody was faster, or it has changed: then it is looked at again.
-            Err(kube::Error::Api(answer)) if [404, 409].contains(&answer.code) => {}
+            Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => {}
             Err(error) => return Err(Error::kubernetes("remove a decided request")(error)),
         }
     }
     Ok(())
 }
 
-fn is_expired(seen: &RequestSummary, ttl: Duration, now: jiff::Timestamp) -> bool {
-    let finished = seen.finished_at();
+fn is_expired(request: &RequestSummary, ttl: Duration, now: jiff::Timestamp) -> bool {
+    let finished = request.finished_at();
     let is_old = finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now);
-    is_old && !seen.is_tracked() && !seen.is_undoable(now)
+    is_old && !request.is_tracked() && !request.is_undoable(now)
 }
 
 #[cfg(test)]
@@ -54,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_outlives_its_ttl_while_it_can_be_undone() {
+    fn undoable_request_outlives_its_ttl() {
         let expired = |now: &str, undone: Option<serde_json::Value>| {
             let status = json!({
                 "state": "Published",
@@ -63,8 +64,8 @@ mod tests {
                 "undone": undone,
             });
             let object = json!({"metadata": {"name": "workers"}, "status": status});
-            let seen = serde_json::from_str(&object.to_string()).expect("a request");
-            is_expired(&seen, Duration::from_mins(1), now.parse().expect("a time"))
+            let request = serde_json::from_str(&object.to_string()).expect("a request");
+            is_expired(&request, Duration::from_mins(1), now.parse().expect("a time"))
         };
         assert!(!expired("2030-01-01T10:30:00Z", None));
         assert!(expired("2030-01-01T10:30:00Z", Some(json!({}))));

@@ -17,71 +17,72 @@ use kube::{Api, Client, ResourceExt as _};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use self::cluster::FollowedCluster;
-pub use self::triggers::Bells;
-use crate::names::Names;
+use self::cluster::WatchedCluster;
+pub use self::triggers::Triggers;
+pub use crate::compat::in_tasks_follow::*;
+use crate::names::ClusterNames;
 use crate::runtime::caches::stores::Stores;
-use crate::runtime::context::Shared;
+use crate::runtime::context::SharedContext;
 use crate::runtime::watches;
 
 /// How often it is compared what to follow with what is followed. Nothing is called for that.
-const COMPARE: Duration = Duration::from_secs(1);
+const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Something that one task follows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Source {
+enum WatchSource {
     /// The changes of a cluster.
-    Cluster(FollowedCluster),
+    Cluster(WatchedCluster),
     /// The `ConfigMap`s in a Kubernetes namespace.
     ConfigMaps(String),
 }
 
 /// Follows whatever namespaces refer to, until `stop`.
-pub async fn run(client: Client, bells: Bells, context: Shared, stop: CancellationToken) {
-    let mut followed: BTreeMap<Source, DropGuard> = BTreeMap::new();
-    let mut compare = tokio::time::interval(COMPARE);
-    compare.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    while stop.run_until_cancelled(compare.tick()).await.is_some() {
-        let wanted = sources(&context.known);
-        followed.retain(|source, _| wanted.contains(source));
-        for source in wanted {
-            followed.entry(source.clone()).or_insert_with(|| {
-                let end = stop.child_token();
-                let (bells, ended) = (bells.clone(), end.clone());
+pub async fn run(client: Client, triggers: Triggers, context: SharedContext, stop: CancellationToken) {
+    let mut running: BTreeMap<WatchSource, DropGuard> = BTreeMap::new();
+    let mut ticker = tokio::time::interval(SYNC_INTERVAL);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    while stop.run_until_cancelled(ticker.tick()).await.is_some() {
+        let desired = desired_sources(&context.known);
+        running.retain(|source, _| desired.contains(source));
+        for source in desired {
+            running.entry(source.clone()).or_insert_with(|| {
+                let cancel = stop.child_token();
+                let (triggers, cancelled) = (triggers.clone(), cancel.clone());
                 let (client, context) = (client.clone(), context.clone());
                 tokio::spawn(async move {
-                    let following = async {
+                    let watching = async {
                         match source {
-                            Source::Cluster(name) => cluster::follow(&name, &bells, &context).await,
-                            Source::ConfigMaps(namespace) => {
-                                follow_config_maps(&namespace, &context.known, &bells, client).await;
+                            WatchSource::Cluster(name) => cluster::watch_changes(&name, &triggers, &context).await,
+                            WatchSource::ConfigMaps(namespace) => {
+                                watch_config_maps(&namespace, &context.known, &triggers, client).await;
                             }
                         }
                     };
-                    ended.run_until_cancelled(following).await;
+                    cancelled.run_until_cancelled(watching).await;
                 });
-                end.drop_guard()
+                cancel.drop_guard()
             });
         }
     }
 }
 
 /// What the namespaces that are declared refer to.
-fn sources(known: &Stores) -> BTreeSet<Source> {
+fn desired_sources(stores: &Stores) -> BTreeSet<WatchSource> {
     let mut sources = BTreeSet::new();
-    for object in known.namespaces.state() {
-        if config_maps(&object).next().is_some() {
-            sources.insert(Source::ConfigMaps(object.namespace().unwrap_or_default()));
+    for object in stores.namespaces.state() {
+        if config_map_names(&object).next().is_some() {
+            sources.insert(WatchSource::ConfigMaps(object.namespace().unwrap_or_default()));
         }
-        let declared_in = object.status.as_ref().and_then(|status| status.cluster_id.clone());
-        let names = Names::referred_to_by(&object);
-        sources.extend(declared_in.map(|id| Source::Cluster(FollowedCluster { names, id })));
+        let cluster_id = object.status.as_ref().and_then(|status| status.cluster_id.clone());
+        let names = ClusterNames::referred_to_by(&object);
+        sources.extend(cluster_id.map(|id| WatchSource::Cluster(WatchedCluster { names, id })));
     }
     sources
 }
 
 /// Names of the `ConfigMap`s that `object` keeps or reads.
-fn config_maps(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
+fn config_map_names(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
     let projections = object.spec.projections.iter();
     let schema = object.spec.schema.iter().flat_map(|schema| &schema.config_map_ref);
     projections
@@ -90,7 +91,7 @@ fn config_maps(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
 }
 
 /// Wakes the namespaces whose projections or schemas were changed by somebody.
-async fn follow_config_maps(namespace: &str, known: &Stores, bells: &Bells, client: Client) {
+async fn watch_config_maps(namespace: &str, stores: &Stores, triggers: &Triggers, client: Client) {
     let api = Api::<PartialObjectMeta<ConfigMap>>::namespaced(client, namespace);
     let touched = watcher(api, watches::config()).default_backoff().touched_objects();
     let mut touched = std::pin::pin!(touched);
@@ -102,14 +103,14 @@ async fn follow_config_maps(namespace: &str, known: &Stores, bells: &Bells, clie
                 continue;
             }
         };
-        let is_of = |object: &ConfigNamespace| {
+        let uses_config_map = |object: &ConfigNamespace| {
             let stages = object.status.iter().flat_map(|status| &status.rollouts);
             let stages = stages.flat_map(|rollout| &rollout.stages);
-            let mut names = config_maps(object).chain(stages.map(|stage| stage.config_map_name.as_str()));
+            let mut names = config_map_names(object).chain(stages.map(|stage| stage.config_map_name.as_str()));
             let is_annotated = map.annotations().get(PROJECTION_OWNER) == object.metadata.name.as_ref();
             object.namespace().as_deref() == Some(namespace)
                 && (is_annotated || names.any(|name| name == map.name_any()))
         };
-        bells.for_namespaces(&known.namespaces.state_filter(is_of));
+        triggers.trigger_namespaces(&stores.namespaces.state_filter(uses_config_map));
     }
 }

@@ -12,41 +12,44 @@ use kube::{Api, Client};
 use tokio_util::sync::CancellationToken;
 
 use crate::error::with_causes;
-use crate::runtime::guards::{Guard, Guards};
+use crate::runtime::guards::{AdmissionGuards, GuardObject};
 use crate::telemetry::metrics::Metrics;
 
 /// Time between two looks.
-const LOOK_AGAIN: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-impl Guards {
+impl AdmissionGuards {
     /// Looks again and again until `stop`, and says in the metrics what was seen.
     pub async fn watch(&self, client: &Client, metrics: &Metrics, stop: CancellationToken) {
-        metrics.guarded(self.wrong().is_none());
-        while self.look_later(client, &stop).await {
-            metrics.guarded(self.wrong().is_none());
+        metrics.set_admission_intact(self.violation().is_none());
+        while self.wait_and_check(client, &stop).await {
+            metrics.set_admission_intact(self.violation().is_none());
         }
     }
 
     /// The same without metrics, as a task of its own.
     pub(crate) async fn watch_in_background(self, client: Client, stop: CancellationToken) {
-        while self.look_later(&client, &stop).await {}
+        while self.wait_and_check(&client, &stop).await {}
     }
 
     /// Waits, then looks; false after `stop`.
-    async fn look_later(&self, client: &Client, stop: &CancellationToken) -> bool {
-        let goes_on = stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some();
-        if goes_on {
-            self.look(client).await;
+    async fn wait_and_check(&self, client: &Client, stop: &CancellationToken) -> bool {
+        let is_running = stop
+            .run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL))
+            .await
+            .is_some();
+        if is_running {
+            self.check(client).await;
         }
-        goes_on
+        is_running
     }
 
     /// Looks once. What cannot be read for now is taken for what it was.
-    pub async fn look(&self, client: &Client) {
-        let looked = self.installed.iter().map(|guard| guard.look(client));
-        let looked: Result<Vec<_>, _> = futures::future::join_all(looked).await.into_iter().collect();
-        let looked = match looked {
-            Ok(looked) => looked,
+    pub async fn check(&self, client: &Client) {
+        let results = self.expected.iter().map(|guard| guard.check(client));
+        let results: Result<Vec<_>, _> = futures::future::join_all(results).await.into_iter().collect();
+        let results = match results {
+            Ok(results) => results,
             Err(error) => {
                 tracing::warn!(
                     error = with_causes(&error),
@@ -56,15 +59,15 @@ impl Guards {
             }
         };
         let (mut found, mut excluded) = (Vec::new(), BTreeSet::new());
-        for guard in looked {
+        for guard in results {
             match guard {
                 Ok(namespaces) => excluded.extend(namespaces),
-                Err(wrong) => found.push(wrong),
+                Err(violations) => found.push(violations),
             }
         }
-        *self.excluded.write() = excluded;
-        let mut wrong = self.wrong.write();
-        if *wrong != found {
+        *self.excluded_namespaces.write() = excluded;
+        let mut violations = self.violations.write();
+        if *violations != found {
             if found.is_empty() {
                 tracing::info!("admission policies, webhook and CRDs are as installed; requests are relayed");
             } else {
@@ -73,14 +76,14 @@ impl Guards {
                     "admission policies, webhook or CRDs are not as installed; nothing is relayed"
                 );
             }
-            *wrong = found;
+            *violations = found;
         }
     }
 }
 
-impl Guard {
+impl GuardObject {
     /// The Kubernetes namespaces that it leaves out, or what is wrong with it.
-    async fn look(&self, client: &Client) -> kube::Result<Result<BTreeSet<String>, String>> {
+    async fn check(&self, client: &Client) -> kube::Result<Result<BTreeSet<String>, String>> {
         let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&self.kind));
         let (kind, name) = (&self.kind.kind, &self.name);
         let mut found = match api.get_opt(name).await {
@@ -96,12 +99,13 @@ impl Guard {
             return Ok(Err(format!("{kind} {name} is being deleted")));
         }
         let excluded = selectors::take_excluded_namespaces(&mut found.data);
-        let wrong = if self.is_definition() {
-            rules::missing(&self.installed, &found.data).map(|rule| format!("{kind} {name} lacks a rule at {rule}"))
+        let violation = if self.is_crd() {
+            rules::first_missing_rule(&self.expected, &found.data)
+                .map(|rule| format!("{kind} {name} lacks a rule at {rule}"))
         } else {
-            let altered = compare::difference(&self.installed, &found.data);
-            altered.map(|place| format!("{kind} {name} was altered at {place}"))
+            let altered = compare::first_difference(&self.expected, &found.data);
+            altered.map(|path| format!("{kind} {name} was altered at {path}"))
         };
-        Ok(wrong.map_or(Ok(excluded), Err))
+        Ok(violation.map_or(Ok(excluded), Err))
     }
 }

@@ -16,18 +16,18 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::error::Error;
-use crate::names::{FIELD_MANAGER, Names};
+use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::runtime::context::Context;
 
-const RBAC: &str = "rbac.authorization.k8s.io";
+const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
 /// Keeps the cluster's `Role` and `RoleBinding` in line with `namespaces`, which are those in force on the nodes.
-pub(super) async fn grant(
+pub(super) async fn grant_access(
     context: &Context,
     cluster: &ConfmanCluster,
     namespaces: &[ConfigNamespace],
 ) -> Result<(), Error> {
-    let names = Names::of(cluster);
+    let names = ClusterNames::for_cluster(cluster);
     let name = format!("confman:{}:port-forward", names.cluster);
     let replicas = usize::try_from(cluster.spec.replicas).unwrap_or_default();
     let pods: Vec<_> = (0..replicas).map(|ordinal| names.pod(ordinal)).collect();
@@ -40,8 +40,8 @@ pub(super) async fn grant(
         .iter()
         .flat_map(|namespace| namespace.settings.governance.roles.values().flatten());
     let aliases = cluster.spec.identity.as_ref().map(|identity| &identity.aliases);
-    let subjects = subjects(holders, aliases.unwrap_or(&BTreeMap::new()));
-    let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC, "kind": "Role", "name": name},
+    let subjects = rbac_subjects(holders, aliases.unwrap_or(&BTreeMap::new()));
+    let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name},
         "subjects": (!subjects.is_empty()).then_some(subjects)});
     let applied = async {
         apply::<Role>(context, cluster, &name, role).await?;
@@ -56,7 +56,7 @@ pub(super) async fn grant(
 
 /// RBAC subjects for the Kubernetes users and groups among `holders`, and for their aliases. Service accounts use the Service, and
 /// `system:` groups are too wide.
-fn subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTreeMap<String, String>) -> Vec<Value> {
+fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTreeMap<String, String>) -> Vec<Value> {
     let mut holders: BTreeSet<_> = holders.cloned().collect();
     let is_holder = |person: &str| Principal::parse(person).is_ok_and(|person| holders.contains(&person));
     let logins = aliases.iter().filter(|(_, person)| is_holder(person));
@@ -68,8 +68,8 @@ fn subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTreeMap
             PrincipalKind::Group => "Group",
             PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => return None,
         };
-        let counts = holder.realm == KUBERNETES_REALM && !holder.name.starts_with("system:");
-        counts.then(|| json!({"apiGroup": RBAC, "kind": kind, "name": holder.name}))
+        let is_bindable = holder.realm == KUBERNETES_REALM && !holder.name.starts_with("system:");
+        is_bindable.then(|| json!({"apiGroup": RBAC_GROUP, "kind": kind, "name": holder.name}))
     };
     holders.into_iter().filter_map(subject).collect()
 }
@@ -79,11 +79,11 @@ async fn apply<K>(context: &Context, cluster: &ConfmanCluster, name: &str, mut o
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Serialize,
 {
-    let api = context.api::<K>(&cluster.namespace().unwrap_or_default());
+    let api = context.namespaced_api::<K>(&cluster.namespace().unwrap_or_default());
     let stored = json!(api.get_opt(name).await?);
     let owners = json!([cluster.controller_owner_ref(&())]);
     let mut fields = object.as_object().into_iter().flatten();
-    if fields.all(|(field, wanted)| stored[field] == *wanted) && stored["metadata"]["ownerReferences"] == owners {
+    if fields.all(|(field, desired)| stored[field] == *desired) && stored["metadata"]["ownerReferences"] == owners {
         return Ok(());
     }
     object["apiVersion"] = json!(K::api_version(&()));
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_kubernetes_users_groups_and_their_aliases_are_bound() {
+    fn only_kubernetes_users_groups_and_aliases_are_bound() {
         let holders = [
             "user:ada",
             "user:corp/bob",
@@ -110,7 +110,7 @@ mod tests {
         .map(|text| Principal::parse(text).expect("a subject"));
         let aliases = [("user:bob@corp", "user:corp/bob"), ("user:eve", "user:nobody")];
         let aliases = aliases.map(|(login, person)| (login.to_owned(), person.to_owned()));
-        let bound = subjects(holders.iter(), &aliases.into());
+        let bound = rbac_subjects(holders.iter(), &aliases.into());
         let bound: Vec<_> = bound
             .iter()
             .map(|subject| json!([subject["kind"], subject["name"]]))

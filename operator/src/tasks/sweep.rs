@@ -15,131 +15,137 @@ use tokio_util::sync::CancellationToken;
 
 use super::{expiry, port_forward};
 use crate::error::{Error, with_causes};
-use crate::names::{Names, has_recorded_id};
-use crate::node_client::verdict::{Verdict, verdict};
+use crate::names::{ClusterNames, has_recorded_id};
+use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::rollout_phase::worst_phase;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
-use crate::runtime::context::{Context, Shared};
-use crate::telemetry::metrics::{Kind, Standing};
+use crate::runtime::context::{Context, SharedContext};
+use crate::telemetry::metrics::{ControllerKind, ObjectHealth};
 
 /// Time between two comparisons.
-const INTERVAL: Duration = Duration::from_secs(10);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Compares until `stop`.
-pub async fn run(context: Shared, stop: CancellationToken) {
+pub async fn run(context: SharedContext, stop: CancellationToken) {
     // Until everything was listed, whatever is there looks gone.
-    if stop.run_until_cancelled(context.known.is_complete()).await != Some(true) {
+    if stop.run_until_cancelled(context.known.wait_until_ready()).await != Some(true) {
         return;
     }
-    while stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await.is_some() {
-        context.forget_all_gone();
-        count(&context);
+    while stop
+        .run_until_cancelled(tokio::time::sleep(SWEEP_INTERVAL))
+        .await
+        .is_some()
+    {
+        context.evict_deleted_objects();
+        update_metrics(&context);
         // Who may delete an object is for the policies to say: without them a deletion is no word of anybody.
-        if context.guards.wrong().is_some() {
+        if context.guards.violation().is_some() {
             continue;
         }
         for cluster in context.known.clusters.state() {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            sweep(&context, &cluster).await;
+            sweep_cluster(&context, &cluster).await;
         }
     }
 }
 
 /// Counts what waits, and how objects stand. How a request stands is for who made it.
-fn count(context: &Context) {
+fn update_metrics(context: &Context) {
     let (known, metrics) = (&context.known, &context.metrics);
-    metrics.waiting(context.turns.queued());
-    let clusters = standings(context, &known.clusters, |cluster| {
+    metrics.set_queued_requests(context.turns.queued());
+    let clusters = health_of_objects(context, &known.clusters, |cluster| {
         Some(&cluster.status.as_ref()?.conditions)
     });
-    metrics.objects(Kind::ConfmanCluster, &clusters);
-    let namespaces = standings(context, &known.namespaces, |namespace| {
+    metrics.set_object_health(ControllerKind::ConfmanCluster, &clusters);
+    let namespaces = health_of_objects(context, &known.namespaces, |namespace| {
         Some(&namespace.status.as_ref()?.conditions)
     });
-    metrics.objects(Kind::ConfigNamespace, &namespaces);
+    metrics.set_object_health(ControllerKind::ConfigNamespace, &namespaces);
     let all = known.namespaces.state();
     let phases = all.iter().filter_map(|it| worst_phase(it.status.as_ref()?));
-    metrics.rollouts(&phases.collect::<Vec<_>>());
+    metrics.set_rollout_phases(&phases.collect::<Vec<_>>());
 }
 
-fn standings<K>(
+fn health_of_objects<K>(
     context: &Context,
-    seen: &Store<K>,
+    store: &Store<K>,
     conditions_of: impl Fn(&K) -> Option<&Vec<Condition>>,
-) -> Vec<Standing>
+) -> Vec<ObjectHealth>
 where
     K: Resource<DynamicType = ()> + Clone + 'static,
 {
-    let standing = |object: &K| {
-        let is = |type_| conditions_of(object).is_some_and(|conditions| conditions::is_true(conditions, type_));
-        if is("Stalled") || context.backoffs.is_failing(&object.uid().unwrap_or_default()) {
-            Standing::Stalled
-        } else if is("Ready") {
-            Standing::Ready
+    let health = |object: &K| {
+        let is_true = |type_| conditions_of(object).is_some_and(|conditions| conditions::is_true(conditions, type_));
+        if is_true("Stalled") || context.backoffs.is_failing(&object.uid().unwrap_or_default()) {
+            ObjectHealth::Stalled
+        } else if is_true("Ready") {
+            ObjectHealth::Ready
         } else {
-            Standing::Pending
+            ObjectHealth::Pending
         }
     };
-    seen.state().iter().map(|object| standing(object)).collect()
+    store.state().iter().map(|object| health(object)).collect()
 }
 
 /// Looks for each sort by itself: trouble with one must not keep the others.
-async fn sweep(context: &Shared, cluster: &ConfmanCluster) {
-    let failed = |what: &str, error: Error| {
+async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
+    let log_failure = |what: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
         tracing::warn!(cluster, error, "{what} could not be listed");
     };
-    let courier = match context.couriers.get(cluster).await {
-        Ok(courier) => courier,
-        Err(error) => return failed("deleted objects", error.into()),
+    let client = match context.couriers.get(cluster).await {
+        Ok(client) => client,
+        Err(error) => return log_failure("deleted objects", error.into()),
     };
-    if let Err(error) = withdraw(context, &courier).await {
-        failed("deleted requests", error);
+    if let Err(error) = withdraw_orphaned_requests(context, &client).await {
+        log_failure("deleted requests", error);
     }
-    match courier.namespaces().await {
+    match client.namespaces().await {
         Ok(namespaces) => {
-            if let Err(error) = port_forward::grant(context, cluster, &namespaces).await {
-                failed("role holders", error);
+            if let Err(error) = port_forward::grant_access(context, cluster, &namespaces).await {
+                log_failure("role holders", error);
             }
-            if let Err(error) = release(context, cluster, &courier, namespaces).await {
-                failed("deleted namespaces", error);
+            if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces).await {
+                log_failure("deleted namespaces", error);
             }
         }
-        Err(error) => failed("deleted namespaces", Error::node("list namespaces")(error)),
+        Err(error) => log_failure("deleted namespaces", Error::node("list namespaces")(error)),
     }
-    if let Err(error) = expiry::remove(context, cluster).await {
-        failed("expired requests", error);
+    if let Err(error) = expiry::delete_expired_requests(context, cluster).await {
+        log_failure("expired requests", error);
     }
 }
 
-async fn withdraw(context: &Shared, courier: &OperatorClient) -> Result<(), Error> {
+async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorClient) -> Result<(), Error> {
     let mut open = Vec::new();
     for state in RequestState::ALL.into_iter().filter(|state| !state.is_final()) {
-        let listed = courier.publish_requests(state).await;
+        let listed = client.publish_requests(state).await;
         open.extend(listed.map_err(Error::node("list open requests"))?);
     }
     for request in open {
         let uid = request.id.to_string();
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
-        let is_seen = context
+        let is_cached = context
             .known
             .requests
             .get(&object)
-            .is_some_and(|seen| seen.uid().as_ref() == Some(&uid));
+            .is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
         // What is not seen may just be new: only the API server knows.
-        if is_seen || exists(context, &request, &uid).await? {
+        if is_cached || request_object_exists(context, &request, &uid).await? {
             continue;
         }
         let command = WithdrawRequest {
             request_id: request.id,
             cause: WithdrawCause::ObjectDeleted,
         };
-        match verdict(courier.withdraw(&command).await, "withdraw a request")? {
-            Verdict::Accepted(_) => tracing::info!(request = uid, name = request.name, "withdrawn: its object is gone"),
-            Verdict::Refused(reason, message) => {
+        match classify_response(client.withdraw(&command).await, "withdraw a request")? {
+            CommandResult::Accepted(_) => {
+                tracing::info!(request = uid, name = request.name, "withdrawn: its object is gone")
+            }
+            CommandResult::Refused(reason, message) => {
                 tracing::warn!(request = uid, reason, message, "its object is gone, and it stays open");
             }
         }
@@ -147,10 +153,10 @@ async fn withdraw(context: &Shared, courier: &OperatorClient) -> Result<(), Erro
     Ok(())
 }
 
-async fn release(
-    context: &Shared,
+async fn release_orphaned_namespaces(
+    context: &SharedContext,
     cluster: &ConfmanCluster,
-    courier: &OperatorClient,
+    client: &OperatorClient,
     namespaces: Vec<internal::ConfigNamespace>,
 ) -> Result<(), Error> {
     for namespace in namespaces {
@@ -164,25 +170,25 @@ async fn release(
         } = &claim;
         // Another object under the same name takes the path over, or gives it up, when it is reconciled.
         let object = ObjectRef::new(name).within(kubernetes_namespace);
-        let seen = context.known.namespaces.get(&object);
-        if seen.is_some_and(|object| is_of(&object, cluster)) {
+        let cached = context.known.namespaces.get(&object);
+        if cached.is_some_and(|object| refers_to(&object, cluster)) {
             continue;
         }
-        let api = context.api::<ConfigNamespace>(kubernetes_namespace);
+        let api = context.namespaced_api::<ConfigNamespace>(kubernetes_namespace);
         let found = api
             .get_opt(name)
             .await
             .map_err(Error::kubernetes("look for a ConfigNamespace"))?;
-        if found.is_some_and(|object| is_of(&object, cluster)) {
+        if found.is_some_and(|object| refers_to(&object, cluster)) {
             continue;
         }
         let path = namespace.path;
         let command = ReleaseNamespace { path, claim };
-        let answer = courier.release_namespace(&command).await;
+        let response = client.release_namespace(&command).await;
         let ReleaseNamespace { path, claim } = &command;
-        match verdict(answer, "release a namespace")? {
-            Verdict::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
-            Verdict::Refused(reason, message) => {
+        match classify_response(response, "release a namespace")? {
+            CommandResult::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
+            CommandResult::Refused(reason, message) => {
                 tracing::warn!(%path, %claim, reason, message, "its object is gone, and it stays claimed");
             }
         }
@@ -192,12 +198,12 @@ async fn release(
 
 /// Whether an object is about this cluster. One that was restored under another name beside the old one has claims of objects that are
 /// about the old one, and always will be.
-fn is_of(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
-    Names::referred_to_by(object) == Names::of(cluster)
+fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
+    ClusterNames::referred_to_by(object) == ClusterNames::for_cluster(cluster)
 }
 
-async fn exists(context: &Shared, request: &RequestReference, uid: &str) -> Result<bool, Error> {
-    let api = context.api::<RequestSummary>(&request.kubernetes_namespace);
+async fn request_object_exists(context: &SharedContext, request: &RequestReference, uid: &str) -> Result<bool, Error> {
+    let api = context.namespaced_api::<RequestSummary>(&request.kubernetes_namespace);
     let found = api
         .get_opt(&request.name)
         .await
@@ -212,7 +218,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_object_claims_nothing_in_a_cluster_that_was_restored_beside_its_own() {
+    fn object_does_not_refer_to_restored_cluster_copy() {
         let cluster = |name: &str| -> ConfmanCluster {
             let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
                 "metadata": {"name": name, "namespace": "config"}, "spec": {"image": "node", "rootAdmins": ["user:ada"]}});
@@ -222,7 +228,7 @@ mod tests {
             "metadata": {"name": "payments", "namespace": "apps"},
             "spec": {"clusterRef": {"name": "demo", "namespace": "config"}, "path": "/payments"}});
         let object = serde_json::from_value(object).expect("a namespace");
-        assert!(is_of(&object, &cluster("demo")));
-        assert!(!is_of(&object, &cluster("restored")));
+        assert!(refers_to(&object, &cluster("demo")));
+        assert!(!refers_to(&object, &cluster("restored")));
     }
 }

@@ -5,9 +5,9 @@ use std::io::IsTerminal as _;
 use anyhow::Context as _;
 use tracing_subscriber::EnvFilter;
 
-const VARIABLE: &str = "CONFMAN_LOG";
+const FILTER_VARIABLE: &str = "CONFMAN_LOG";
 /// The client of Kubernetes warns with the whole body of an answer that it cannot parse. Whoever wants to see that names it.
-const UNLESS_NAMED: &str = "kube_client=error";
+const BASE_DIRECTIVE: &str = "kube_client=error";
 
 /// Begins to log. People at a terminal get lines, machines get JSON.
 ///
@@ -15,7 +15,7 @@ const UNLESS_NAMED: &str = "kube_client=error";
 /// `CONFMAN_LOG` says nothing that can be understood.
 pub fn init() -> anyhow::Result<()> {
     let builder = tracing_subscriber::fmt()
-        .with_env_filter(filter(&std::env::var(VARIABLE).unwrap_or_default())?)
+        .with_env_filter(build_filter(&std::env::var(FILTER_VARIABLE).unwrap_or_default())?)
         .with_writer(std::io::stderr);
     // A second call, in a test, keeps the first one's settings.
     let _ = if std::io::stderr().is_terminal() {
@@ -26,10 +26,10 @@ pub fn init() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn filter(asked: &str) -> anyhow::Result<EnvFilter> {
-    let asked = if asked.is_empty() { "info" } else { asked };
-    EnvFilter::try_new(format!("{UNLESS_NAMED},{asked}")).with_context(|| {
-        format!("{VARIABLE} is {asked:?}, which is not a valid log filter: use info, or warn,confman_operator=debug")
+fn build_filter(directives: &str) -> anyhow::Result<EnvFilter> {
+    let directives = if directives.is_empty() { "info" } else { directives };
+    EnvFilter::try_new(format!("{BASE_DIRECTIVE},{directives}")).with_context(|| {
+        format!("{FILTER_VARIABLE} is {directives:?}, which is not a valid log filter: use info, or warn,confman_operator=debug")
     })
 }
 
@@ -38,13 +38,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn content_stays_out_of_the_log_at_every_level_unless_it_is_named_and_nonsense_is_refused() {
-        let written = |asked| filter(asked).expect("it can be understood").to_string();
-        for asked in ["", "info", "debug"] {
-            assert!(written(asked).contains("kube_client=error"), "{asked}");
+    fn filter_hides_response_bodies_by_default_and_rejects_garbage() {
+        let filter_text = |directives| build_filter(directives).expect("it can be understood").to_string();
+        for directives in ["", "info", "debug"] {
+            assert!(filter_text(directives).contains("kube_client=error"), "{directives}");
         }
-        assert!(!written("info,kube_client=warn").contains("kube_client=error"));
-        let refused = filter("loud=loud").expect_err("there is no such level");
-        assert!(refused.to_string().contains("CONFMAN_LOG"), "{refused}");
+        assert!(!filter_text("info,kube_client=warn").contains("kube_client=error"));
+        let result = build_filter("loud=loud").expect_err("there is no such level");
+        assert!(result.to_string().contains("CONFMAN_LOG"), "{result}");
     }
 }

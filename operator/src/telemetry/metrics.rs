@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use crate::compat::in_telemetry_metrics::*;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
 use prometheus_client::metrics::counter::Counter;
@@ -15,11 +16,11 @@ use strum::VariantArray;
 /// Content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-const DURATIONS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
+const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
 
 /// A kind that a controller is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
-pub enum Kind {
+pub enum ControllerKind {
     /// `ConfmanCluster`.
     ConfmanCluster,
     /// `ConfigNamespace`.
@@ -34,7 +35,7 @@ pub enum Kind {
 
 /// How a rollout or watch stands. The later one is the worse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelValue, VariantArray)]
-pub(crate) enum Phase {
+pub(crate) enum RolloutPhase {
     /// No change is on its way.
     Complete,
     /// A change restarts pods, soaks or bakes.
@@ -46,12 +47,12 @@ pub(crate) enum Phase {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct PhaseLabel {
-    state: Phase,
+    state: RolloutPhase,
 }
 
 /// How an object stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue, VariantArray)]
-pub enum Standing {
+pub enum ObjectHealth {
     /// All is as it should be.
     Ready,
     /// Work goes on, or people are waited for.
@@ -61,26 +62,26 @@ pub enum Standing {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
-enum Ended {
+enum ReconcileResult {
     Done,
     Failed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct KindLabel {
-    kind: Kind,
+    kind: ControllerKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ObjectLabels {
-    kind: Kind,
-    state: Standing,
+    kind: ControllerKind,
+    state: ObjectHealth,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ReconcileLabels {
-    kind: Kind,
-    result: Ended,
+    kind: ControllerKind,
+    result: ReconcileResult,
 }
 
 /// What Prometheus reads of a process. Cheap to clone.
@@ -109,12 +110,12 @@ pub struct Metrics {
     pub exposition: Exposition,
     reconciles: Family<ReconcileLabels, Counter>,
     durations: Family<KindLabel, Histogram, fn() -> Histogram>,
-    leads: Gauge,
-    withheld: Counter,
-    waiting: Gauge,
+    leader: Gauge,
+    events_dropped: Counter,
+    queued_requests: Gauge,
     objects: Family<ObjectLabels, Gauge>,
     rollouts: Family<PhaseLabel, Gauge>,
-    guarded: Gauge,
+    admission_intact: Gauge,
 }
 
 impl Default for Metrics {
@@ -122,7 +123,7 @@ impl Default for Metrics {
         let mut registry = Registry::with_prefix("confman_operator");
         let reconciles = Family::default();
         registry.register("reconciles", "Reconciliations by kind and result", reconciles.clone());
-        let histogram: fn() -> Histogram = || Histogram::new(DURATIONS);
+        let histogram: fn() -> Histogram = || Histogram::new(DURATION_BUCKETS);
         let durations = Family::new_with_constructor(histogram);
         registry.register_with_unit(
             "reconcile",
@@ -130,21 +131,21 @@ impl Default for Metrics {
             Unit::Seconds,
             durations.clone(),
         );
-        let leads = Gauge::default();
-        registry.register("leads", "1 while this process holds the Lease", leads.clone());
-        let withheld = Counter::default();
+        let leader = Gauge::default();
+        registry.register("leads", "1 while this process holds the Lease", leader.clone());
+        let events_dropped = Counter::default();
         registry.register(
             "events_withheld",
             "Kubernetes events dropped by rate limiting",
-            withheld.clone(),
+            events_dropped.clone(),
         );
-        let (waiting, objects, guarded) = (Gauge::default(), Family::default(), Gauge::default());
-        registry.register("requests_waiting", "Queued publish requests", waiting.clone());
+        let (queued_requests, objects, admission_intact) = (Gauge::default(), Family::default(), Gauge::default());
+        registry.register("requests_waiting", "Queued publish requests", queued_requests.clone());
         registry.register("objects", "Clusters and config namespaces", objects.clone());
         registry.register(
             "guarded",
             "1 on the leader while admission policies, webhook and CRDs are intact",
-            guarded.clone(),
+            admission_intact.clone(),
         );
         let rollouts = Family::default();
         registry.register(
@@ -157,47 +158,51 @@ impl Default for Metrics {
             exposition: Exposition::new(registry),
             reconciles,
             durations,
-            leads,
-            withheld,
-            waiting,
+            leader,
+            events_dropped,
+            queued_requests,
             objects,
-            guarded,
+            admission_intact,
         }
     }
 }
 
 impl Metrics {
     /// A reconcile of `kind` has ended.
-    pub fn reconciled(&self, kind: Kind, succeeded: bool, took: Duration) {
-        let result = if succeeded { Ended::Done } else { Ended::Failed };
+    pub fn record_reconcile(&self, kind: ControllerKind, succeeded: bool, duration: Duration) {
+        let result = if succeeded {
+            ReconcileResult::Done
+        } else {
+            ReconcileResult::Failed
+        };
         self.reconciles.get_or_create(&ReconcileLabels { kind, result }).inc();
         self.durations
             .get_or_create(&KindLabel { kind })
-            .observe(took.as_secs_f64());
+            .observe(duration.as_secs_f64());
     }
 
     /// An Event was not published.
-    pub fn event_withheld(&self) {
-        self.withheld.inc();
+    pub fn record_dropped_event(&self) {
+        self.events_dropped.inc();
     }
 
     /// How many requests wait for their turn.
-    pub fn waiting(&self, turns: usize) {
-        self.waiting.set(i64::try_from(turns).unwrap_or(i64::MAX));
+    pub fn set_queued_requests(&self, count: usize) {
+        self.queued_requests.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     /// How each object of `kind` stands.
-    pub fn objects(&self, kind: Kind, standings: &[Standing]) {
-        for &state in Standing::VARIANTS {
-            let count = standings.iter().filter(|standing| **standing == state).count();
+    pub fn set_object_health(&self, kind: ControllerKind, states: &[ObjectHealth]) {
+        for &state in ObjectHealth::VARIANTS {
+            let count = states.iter().filter(|health| **health == state).count();
             let gauge = self.objects.get_or_create(&ObjectLabels { kind, state });
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
         }
     }
 
     /// The worst phase in each config namespace with rollouts or a watch.
-    pub(crate) fn rollouts(&self, phases: &[Phase]) {
-        for &state in Phase::VARIANTS {
+    pub(crate) fn set_rollout_phases(&self, phases: &[RolloutPhase]) {
+        for &state in RolloutPhase::VARIANTS {
             let count = phases.iter().filter(|phase| **phase == state).count();
             let gauge = self.rollouts.get_or_create(&PhaseLabel { state });
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
@@ -205,17 +210,17 @@ impl Metrics {
     }
 
     /// Whether this process leads.
-    pub fn leads(&self, leads: bool) {
-        self.leads.set(i64::from(leads));
+    pub fn set_leader(&self, is_leader: bool) {
+        self.leader.set(i64::from(is_leader));
     }
 
     /// Whether this process leads, as it said last.
     pub fn is_leading(&self) -> bool {
-        self.leads.get() == 1
+        self.leader.get() == 1
     }
 
     /// Whether policies, webhook and definitions are as installed.
-    pub fn guarded(&self, guarded: bool) {
-        self.guarded.set(i64::from(guarded));
+    pub fn set_admission_intact(&self, is_intact: bool) {
+        self.admission_intact.set(i64::from(is_intact));
     }
 }

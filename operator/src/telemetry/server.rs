@@ -12,31 +12,32 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use super::metrics::{self, Exposition};
+pub use crate::compat::in_telemetry_server::*;
 
 /// Serves until `stop`, `more` too. A process that waits for its turn to lead is alive and ready too.
-pub async fn serve(listener: TcpListener, metrics: Exposition, more: Router, stop: CancellationToken) {
-    serve_all(listener, metrics, more, CancellationToken::new(), stop).await;
+pub async fn serve(listener: TcpListener, metrics: Exposition, extra_routes: Router, stop: CancellationToken) {
+    serve_routes(listener, metrics, extra_routes, CancellationToken::new(), stop).await;
 }
 
 /// Serves until `stop`; from `leaving` on the process is no longer ready, and still alive.
-pub async fn serve_until_left(
+pub async fn serve_with_drain(
     listener: TcpListener,
     metrics: Exposition,
-    leaving: CancellationToken,
+    draining: CancellationToken,
     stop: CancellationToken,
 ) {
-    serve_all(listener, metrics, Router::new(), leaving, stop).await;
+    serve_routes(listener, metrics, Router::new(), draining, stop).await;
 }
 
-async fn serve_all(
+async fn serve_routes(
     listener: TcpListener,
     metrics: Exposition,
-    more: Router,
-    leaving: CancellationToken,
+    extra_routes: Router,
+    draining: CancellationToken,
     stop: CancellationToken,
 ) {
     let ready = async move || {
-        if leaving.is_cancelled() {
+        if draining.is_cancelled() {
             (StatusCode::SERVICE_UNAVAILABLE, "leaving\n")
         } else {
             (StatusCode::OK, "ok\n")
@@ -47,7 +48,7 @@ async fn serve_all(
         .route("/readyz", get(ready))
         .route("/metrics", get(exposition))
         .with_state(metrics)
-        .merge(more);
+        .merge(extra_routes);
     let service = router.into_make_service_with_connect_info::<SocketAddr>();
     let served = axum::serve(listener, service).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {

@@ -61,18 +61,20 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
     }
 
     /// Waits until an object that must exist is as wanted.
-    async fn wait(&self, name: &str, what: &str, is_so: impl Fn(&K) -> bool) -> K {
-        eventually(&format!("{name}: {what}"), async || {
+    async fn wait_until(&self, name: &str, description: &str, predicate: impl Fn(&K) -> bool) -> K {
+        eventually(&format!("{name}: {description}"), async || {
             let object = self.must_get(name).await;
-            ensure(is_so(&object), json!(object)["status"].to_string()).map(|()| object)
+            ensure(predicate(&object), json!(object)["status"].to_string()).map(|()| object)
         })
         .await
     }
 
     /// Waits until it has a condition that is as wanted, and gives its message.
-    async fn wait_message(&self, name: &str, what: &str, is_it: impl Fn(&Condition) -> bool) -> String {
-        let find = |object: &K| conditions(object).into_iter().find(&is_it);
-        let object = self.wait(name, what, |object| find(object).is_some()).await;
+    async fn wait_message(&self, name: &str, description: &str, predicate: impl Fn(&Condition) -> bool) -> String {
+        let find = |object: &K| conditions(object).into_iter().find(&predicate);
+        let object = self
+            .wait_until(name, description, |object| find(object).is_some())
+            .await;
         find(&object).expect("it was found before").message
     }
 
@@ -83,8 +85,8 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
 
     /// Waits until its condition `type_` has this status.
     async fn wait_condition(&self, name: &str, type_: &str, status: &str) -> K {
-        let is_so = |object: &K| has(&conditions(object), type_, status);
-        self.wait(name, &format!("{type_}={status}"), is_so).await
+        let has_status = |object: &K| has_condition(&conditions(object), type_, status);
+        self.wait_until(name, &format!("{type_}={status}"), has_status).await
     }
 
     /// Waits until there is no such object.
@@ -112,7 +114,7 @@ pub fn conditions(object: &impl Serialize) -> Vec<Condition> {
 }
 
 /// Whether the condition `type_` has this status.
-pub fn has(conditions: &[Condition], type_: &str, status: &str) -> bool {
+pub fn has_condition(conditions: &[Condition], type_: &str, status: &str) -> bool {
     conditions
         .iter()
         .any(|found| found.type_ == type_ && found.status == status)
@@ -120,11 +122,11 @@ pub fn has(conditions: &[Condition], type_: &str, status: &str) -> bool {
 
 /// Asserts that `object` has a condition with this reason whose message contains `said`.
 #[track_caller]
-pub fn assert_condition(object: &impl Serialize, reason: &str, said: &str) {
+pub fn assert_condition(object: &impl Serialize, reason: &str, fragment: &str) {
     let conditions = conditions(object);
-    let is_it = |found: &Condition| found.reason == reason && found.message.contains(said);
+    let is_match = |found: &Condition| found.reason == reason && found.message.contains(fragment);
     assert!(
-        conditions.iter().any(is_it),
-        "no {reason} with {said:?}: {conditions:?}"
+        conditions.iter().any(is_match),
+        "no {reason} with {fragment:?}: {conditions:?}"
     );
 }

@@ -15,11 +15,11 @@ use tokio::sync::OnceCell;
 use crate::api::ApiExt as _;
 use crate::wait::{ensure, eventually};
 
-static RUNNING: OnceCell<PathBuf> = OnceCell::const_new();
+static KUBECONFIG_PATH: OnceCell<PathBuf> = OnceCell::const_new();
 
 /// How to reach the API server as `user`.
 pub async fn config(user: &str) -> Config {
-    let path = RUNNING.get_or_init(start).await;
+    let path = KUBECONFIG_PATH.get_or_init(start).await;
     let kubeconfig = Kubeconfig::read_from(path).expect("the kubeconfig can be read");
     let options = KubeConfigOptions {
         context: Some(user.to_owned()),
@@ -36,7 +36,7 @@ pub async fn client(user: &str) -> Client {
 }
 
 /// A new Kubernetes namespace.
-pub async fn namespace(client: &Client) -> String {
+pub async fn create_namespace(client: &Client) -> String {
     let unique = uuid::Uuid::new_v4().simple().to_string();
     let name = format!("t-{}", &unique[..8]);
     let api = Api::<Namespace>::all(client.clone());
@@ -46,20 +46,20 @@ pub async fn namespace(client: &Client) -> String {
 
 async fn start() -> PathBuf {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube");
-    let own_id = std::process::id().to_string();
-    let name = format!("operator-{own_id}");
-    let call = |what: &str, level: &[&str]| {
+    let pid = std::process::id().to_string();
+    let name = format!("operator-{pid}");
+    let run_script = |action: &str, level: &[&str]| {
         let mut command = Command::new(scripts.join("cluster"));
-        let output = command.args([what, "--name", &name]).args(level).output();
+        let output = command.args([action, "--name", &name]).args(level).output();
         let output = output.expect("e2e/kube/cluster can be run");
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(output.status.success(), "e2e/kube/cluster {what} failed:\n{errors}");
+        assert!(output.status.success(), "e2e/kube/cluster {action} failed:\n{errors}");
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     };
-    let end_with = Command::new(scripts.join("end-with")).args([&own_id, &name]).status();
+    let end_with = Command::new(scripts.join("end-with")).args([&pid, &name]).status();
     assert!(end_with.expect("e2e/kube/end-with can be run").success());
-    call("up", &["--level", "control"]);
-    let path = PathBuf::from(call("kubeconfig", &[]));
+    run_script("up", &["--level", "control"]);
+    let path = PathBuf::from(run_script("kubeconfig", &[]));
     install_crds(&path).await;
     path
 }
@@ -69,11 +69,11 @@ async fn install_crds(path: &Path) {
     let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
     let client = Client::try_from(config.expect("a context is current")).expect("a client can be built");
     let api = Api::<CustomResourceDefinition>::all(client);
-    for definition in manifest::crds().expect("the definitions can be made") {
+    for crd in manifest::crds().expect("the definitions can be made") {
         let params = PatchParams::apply("controllers-test").force();
-        let (name, wanted) = (definition.name_any(), Patch::Apply(&definition));
+        let (name, patch) = (crd.name_any(), Patch::Apply(&crd));
         eventually("a definition is taken", async || {
-            api.patch(&name, &params, &wanted).await
+            api.patch(&name, &params, &patch).await
         })
         .await;
         eventually("a definition is served", async || {

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use confman_operator::courier::{Elsewhere, NodeAddress};
+use confman_operator::courier::{AddressOverride, NodeAddress};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
@@ -17,7 +17,7 @@ use crate::wait::eventually;
 
 /// Where the nodes of one test are, and those that run. Cheap to clone; they end with the last clone.
 #[derive(Clone)]
-pub struct Nodes {
+pub struct LocalNodes {
     inner: Arc<Inner>,
 }
 
@@ -26,11 +26,11 @@ struct Inner {
     port: u16,
     count: u8,
     spare_ports: AtomicU16,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     running: Mutex<BTreeMap<u8, Child>>,
 }
 
-impl Nodes {
+impl LocalNodes {
     /// Addresses for `count` nodes; none runs yet.
     pub fn new(count: u8) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
@@ -40,7 +40,7 @@ impl Nodes {
             port: 10_000 + u16::from_be_bytes([unique[2], unique[3]]) % 20_000,
             count,
             spare_ports: AtomicU16::new(0),
-            folder: tempfile::tempdir().expect("a temporary folder"),
+            directory: tempfile::tempdir().expect("a temporary folder"),
             running: Mutex::default(),
         };
         Self { inner: Arc::new(inner) }
@@ -74,14 +74,14 @@ impl Nodes {
     }
 
     /// What tells the operator where they are.
-    pub fn elsewhere(&self, namespace: &str, cluster: &str) -> Elsewhere {
+    pub fn address_overrides(&self, namespace: &str, cluster: &str) -> AddressOverride {
         let port = self.inner.port;
         let node = |ordinal| NodeAddress {
             pod: format!("{cluster}-{ordinal}"),
             courier_url: format!("https://{}:{}", self.ip(ordinal), port + 1),
             peer_address: format!("{}:{}", self.ip(ordinal), port + 2),
         };
-        Elsewhere {
+        AddressOverride {
             cluster: format!("{namespace}/{cluster}"),
             nodes: (0..self.inner.count).map(node).collect(),
         }
@@ -124,9 +124,9 @@ impl Nodes {
     }
 
     /// Runs an init container of the node `ordinal` to its end; whether it did what it should.
-    pub fn prepare(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
-        let ended = self.command(ordinal, cluster_id).args(arguments).status();
-        ended.expect("the program can be run").success()
+    pub fn run_init_container(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
+        let status = self.command(ordinal, cluster_id).args(arguments).status();
+        status.expect("the program can be run").success()
     }
 
     /// Tells a node to stop, and waits until it has.
@@ -134,20 +134,20 @@ impl Nodes {
         let Some(mut child) = self.running().remove(&ordinal) else {
             return;
         };
-        let asked = Command::new("kill").arg(child.id().to_string()).status();
-        asked.expect("kill can be run");
+        let status = Command::new("kill").arg(child.id().to_string()).status();
+        status.expect("kill can be run");
         child.wait().expect("it ends");
     }
 
     /// Empties the volume of a node that does not run.
-    pub fn lose_volume(&self, ordinal: u8) {
+    pub fn wipe_volume(&self, ordinal: u8) {
         let _ = std::fs::remove_dir_all(self.path(&format!("data-{ordinal}")));
     }
 
     /// Ends every node and loses its volume.
-    pub fn begin_anew(&self) {
-        self.inner.end();
-        (0..self.inner.count).for_each(|ordinal| self.lose_volume(ordinal));
+    pub fn reset(&self) {
+        self.inner.kill_all();
+        (0..self.inner.count).for_each(|ordinal| self.wipe_volume(ordinal));
     }
 
     fn running(&self) -> MutexGuard<'_, BTreeMap<u8, Child>> {
@@ -155,7 +155,7 @@ impl Nodes {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.inner.folder.path().join(name)
+        self.inner.directory.path().join(name)
     }
 
     /// What node `ordinal` has logged so far.
@@ -164,14 +164,14 @@ impl Nodes {
     }
 
     /// Writes the entries of `secret` into `folder`, as a kubelet does when they change.
-    pub fn mount(&self, secret: &Secret, folder: &str) {
-        let folder = self.path(folder);
-        std::fs::create_dir_all(&folder).expect("the folder can be made");
+    pub fn mount(&self, secret: &Secret, directory: &str) {
+        let directory = self.path(directory);
+        std::fs::create_dir_all(&directory).expect("the folder can be made");
         for (name, bytes) in secret.data.iter().flatten() {
             // Replaced at once, as a kubelet does it: a node may be reading.
-            let aside = folder.with_extension(name);
-            std::fs::write(&aside, &bytes.0).expect("the entry can be written");
-            std::fs::rename(aside, folder.join(name)).expect("the entry can be put into its place");
+            let staged = directory.with_extension(name);
+            std::fs::write(&staged, &bytes.0).expect("the entry can be written");
+            std::fs::rename(staged, directory.join(name)).expect("the entry can be put into its place");
         }
     }
 
@@ -184,7 +184,7 @@ impl Nodes {
             .append(true)
             .open(log)
             .expect("a log can be made");
-        let mut command = Command::new(program());
+        let mut command = Command::new(node_binary());
         command
             .env_remove("CONFMAN_LOG")
             .env("CONFMAN_DATA_DIR", self.path(&format!("data-{ordinal}")))
@@ -200,12 +200,12 @@ impl Nodes {
             .env("CONFMAN_CLUSTER_ID", cluster_id)
             .stdin(Stdio::null())
             .stderr(log);
-        for (folder, variable, place) in [
+        for (directory, variable, value_path) in [
             ("sealing", "CONFMAN_SEALING_KEYS", "sealing/keys"),
             ("http-tls", "CONFMAN_HTTP_TLS_DIR", "http-tls"),
         ] {
-            if self.path(folder).exists() {
-                command.env(variable, self.path(place));
+            if self.path(directory).exists() {
+                command.env(variable, self.path(value_path));
             }
         }
         command
@@ -213,7 +213,7 @@ impl Nodes {
 }
 
 impl Inner {
-    fn end(&self) {
+    fn kill_all(&self) {
         let running = std::mem::take(&mut *self.running.lock().unwrap_or_else(PoisonError::into_inner));
         for mut child in running.into_values() {
             let _ = child.kill();
@@ -224,12 +224,12 @@ impl Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        self.end();
+        self.kill_all();
         if !std::thread::panicking() {
             return;
         }
         for ordinal in 0..self.count {
-            let log = std::fs::read_to_string(self.folder.path().join(format!("log-{ordinal}"))).unwrap_or_default();
+            let log = std::fs::read_to_string(self.directory.path().join(format!("log-{ordinal}"))).unwrap_or_default();
             let lines: Vec<_> = log.lines().collect();
             let end = lines[lines.len().saturating_sub(15)..].join("\n");
             eprintln!("--- end of node {ordinal} ---\n{end}");
@@ -238,14 +238,14 @@ impl Drop for Inner {
 }
 
 /// Beside this test's own program, where Cargo puts it.
-fn program() -> PathBuf {
-    let own = std::env::current_exe().expect("this program has a path");
-    let folder = own.parent().and_then(Path::parent).expect("target/debug/deps");
-    let program = folder.join("confman-node");
+fn node_binary() -> PathBuf {
+    let test_binary = std::env::current_exe().expect("this program has a path");
+    let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
+    let binary = directory.join("confman-node");
     assert!(
-        program.exists(),
+        binary.exists(),
         "{} is missing: build it with `cargo build -p confman-node`",
-        program.display()
+        binary.display()
     );
-    program
+    binary
 }

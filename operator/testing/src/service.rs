@@ -6,7 +6,7 @@ use std::process::Command;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_operator::admission::{Listeners, operate};
+use confman_operator::admission::{Listeners, run_with_listeners};
 use confman_operator::args::AdmissionArgs;
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -29,12 +29,12 @@ const REPLICAS: usize = 2;
 static SERVING: OnceCell<()> = OnceCell::const_new();
 
 /// Waits until everything is installed and admission answers.
-pub async fn serving() {
+pub async fn ensure_serving() {
     SERVING.get_or_init(start).await;
 }
 
 /// How to reach the API server as a ServiceAccount of ours.
-pub async fn account(name: &str) -> Config {
+pub async fn service_account_config(name: &str) -> Config {
     let mut config = crate::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some(format!("system:serviceaccount:confman-system:{name}"));
     config
@@ -59,17 +59,18 @@ async fn start() {
     for document in serde_yaml::Deserializer::from_str(&text) {
         let mut object = Value::deserialize(document).expect("a manifest is YAML");
         if object["kind"] == "MutatingWebhookConfiguration" {
-            point_at(&mut object, &urls);
+            point_webhooks_at(&mut object, &urls);
         }
         // The definitions are there since the API server is.
         if object["kind"] != "CustomResourceDefinition" {
             if object["kind"] == "ValidatingAdmissionPolicyBinding" {
-                object["spec"]["matchResources"] = json!({"namespaceSelector": without(WITHOUT_POLICIES)});
+                object["spec"]["matchResources"] =
+                    json!({"namespaceSelector": selector_without_label(WITHOUT_POLICIES)});
             }
             apply(&client, object).await;
         }
     }
-    let config = account("confman-admission").await;
+    let config = service_account_config("confman-admission").await;
     std::thread::spawn(move || serve(&config, listeners));
     eventually("admission answers", async || {
         let webhooks = webhooks(&client).await;
@@ -77,19 +78,19 @@ async fn start() {
         if trusted { Ok(()) } else { Err("not yet trusted") }
     })
     .await;
-    eventually("the policies are in force", async || last_policy_refuses(&client).await).await;
+    eventually("the policies are in force", async || probe_last_policy(&client).await).await;
 }
 
 /// The API server takes policies up a moment after they are stored, all that it knows of at once: the last one tells.
-async fn last_policy_refuses(client: &Client) -> Result<(), String> {
+async fn probe_last_policy(client: &Client) -> Result<(), String> {
     let keys: ConfigMap =
         serde_json::from_value(json!({"metadata": {"name": "confman-stamp-keys"}})).expect("a ConfigMap");
     let api = Api::namespaced(client.clone(), "confman-system");
-    let only_try = PostParams {
+    let params = PostParams {
         dry_run: true,
         ..PostParams::default()
     };
-    match api.create(&only_try, &keys).await {
+    match api.create(&params, &keys).await {
         Err(kube::Error::Api(status)) if status.message.contains("written by admission only") => Ok(()),
         other => Err(format!("{other:?}")),
     }
@@ -103,16 +104,16 @@ pub fn listener() -> StdListener {
 }
 
 /// The replicas share the webhooks, by URL instead of by Service.
-fn point_at(configuration: &mut Value, urls: &[String]) {
+fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
     let webhooks = configuration["webhooks"].as_array_mut().expect("it has webhooks");
     for (webhook, url) in webhooks.iter_mut().zip(urls.iter().cycle()) {
         assert!(webhook.get("namespaceSelector").is_none() && webhook.get("objectSelector").is_none());
         webhook["clientConfig"] = json!({"url": url});
-        webhook["namespaceSelector"] = without(WITHOUT_WEBHOOK);
+        webhook["namespaceSelector"] = selector_without_label(WITHOUT_WEBHOOK);
     }
 }
 
-fn without(label: &str) -> Value {
+fn selector_without_label(label: &str) -> Value {
     json!({"matchExpressions": [{"key": label, "operator": "DoesNotExist"}]})
 }
 
@@ -140,7 +141,7 @@ pub async fn replica(
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
     let args = AdmissionArgs {
-        client_ca_file: Some(pki("webhooks-ca.crt")),
+        client_ca_file: Some(pki_path("webhooks-ca.crt")),
         ..replica_args(&listeners)
     };
     run_replica(client, args, listeners, stop).await
@@ -170,21 +171,22 @@ async fn run_replica(
         webhook: TcpListener::from_std(webhook).expect("a listener"),
         observe: TcpListener::from_std(observe).expect("a listener"),
     };
-    operate(client, args, listeners, stop).await
+    run_with_listeners(client, args, listeners, stop).await
 }
 
 /// A replica of one test that answers anybody, as in a default installation. It stops when dropped.
-pub struct OpenReplica {
+pub struct UnauthenticatedReplica {
     /// Where it listens.
     pub url: String,
     _stop: DropGuard,
 }
 
-impl OpenReplica {
+impl UnauthenticatedReplica {
     /// Starts one beside the shared replicas.
-    pub async fn start(checks_guards: bool) -> Self {
-        let client = Client::try_from(account("confman-admission").await).expect("a client can be built");
-        Self::start_with(client, listener(), |args| args.unguarded = !checks_guards)
+    pub async fn start(verify_installation: bool) -> Self {
+        let client =
+            Client::try_from(service_account_config("confman-admission").await).expect("a client can be built");
+        Self::start_with(client, listener(), |args| args.unguarded = !verify_installation)
     }
 
     /// Starts one on `webhook`, with options that `adjust` has changed.
@@ -206,8 +208,8 @@ impl OpenReplica {
         (config.accept_invalid_certs, config.default_retry) = (true, false);
         let client = Client::try_from(config).expect("a client can be built");
         let request = http::Request::post(path).body(body.to_string().into_bytes());
-        let answer = client.request(request.expect("a request")).await;
-        answer.map_err(|error| error.to_string())
+        let response = client.request(request.expect("a request")).await;
+        response.map_err(|error| error.to_string())
     }
 
     /// Asks for the signature of a stamp with this base64 `mac` in `object`.
@@ -225,16 +227,16 @@ impl OpenReplica {
         let review = json!({"request": {"uid": "u", "resource": {"resource": resource}, "subResource": sub_resource,
             "namespace": new["metadata"]["namespace"], "name": new["metadata"]["name"], "operation": if old.is_null() { "CREATE" } else { "UPDATE" },
             "userInfo": user, "object": new, "oldObject": old}});
-        let answer = self.post("/review", &review).await.expect("anybody is answered");
-        assert_eq!(answer["response"]["allowed"], true, "{answer}");
-        let patch = STANDARD.decode(answer["response"]["patch"].as_str().expect("a patch"));
+        let response = self.post("/review", &review).await.expect("anybody is answered");
+        assert_eq!(response["response"]["allowed"], true, "{response}");
+        let patch = STANDARD.decode(response["response"]["patch"].as_str().expect("a patch"));
         let mut patch: Value = serde_json::from_slice(&patch.expect("base64")).expect("JSON");
         patch[0]["value"].take()
     }
 }
 
 /// A key or certificate of the Kubernetes that runs.
-pub fn pki(file: &str) -> PathBuf {
+pub fn pki_path(file: &str) -> PathBuf {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube/cluster");
     let name = format!("operator-{}", std::process::id());
     let printed = Command::new(script).args(["kubeconfig", "--name", &name]).output();
@@ -255,8 +257,8 @@ fn serve(config: &Config, listeners: Vec<(StdListener, StdListener)>) {
             let client = Client::try_from(config.clone()).expect("a client can be built");
             replica(client, (webhook, observe), CancellationToken::new())
         });
-        for ended in futures::future::join_all(replicas).await {
-            ended.expect("admission serves until the end");
+        for result in futures::future::join_all(replicas).await {
+            result.expect("admission serves until the end");
         }
     });
 }

@@ -6,7 +6,7 @@ use confman_api::internal::StampKey;
 use confman_api::stamp::{Signed, Statement};
 use confman_crds::{ConfmanCluster, PublishRequest};
 use confman_operator::args::RunArgs;
-use confman_operator::node_client::verdict::Verdict;
+use confman_operator::node_client::command_result::CommandResult;
 use confman_operator::runtime::admission_client::AdmissionClient;
 use confman_operator::signing_api::SignRequest;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
@@ -19,8 +19,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::api::{ApiExt as _, json_patch};
-use crate::nodes::Nodes;
-use crate::service::{WITHOUT_WEBHOOK, account, serving};
+use crate::nodes::LocalNodes;
+use crate::service::{WITHOUT_WEBHOOK, ensure_serving, service_account_config};
 use crate::wait::eventually;
 
 /// A well-formed digest that matches nothing.
@@ -33,7 +33,7 @@ pub struct World {
 }
 
 /// What the API server said no with.
-pub fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
+pub fn expect_denial<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     let error = result.expect_err("it must be refused");
     let kube::Error::Api(status) = &error else {
         return format!("no refusal, but {error:?}");
@@ -43,22 +43,22 @@ pub fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
 
 /// Asserts that the API server said no, with a message that contains `said`.
 #[track_caller]
-pub fn assert_refused<T: std::fmt::Debug>(result: kube::Result<T>, said: &str) {
-    let message = refusal(result);
-    assert!(message.contains(said), "{said:?} is not in: {message}");
+pub fn assert_denied<T: std::fmt::Debug>(result: kube::Result<T>, fragment: &str) {
+    let message = expect_denial(result);
+    assert!(message.contains(fragment), "{fragment:?} is not in: {message}");
 }
 
 /// An approval of [`DIGEST`] by `user`, with `more` over what is usual.
-pub fn review(user: &str, more: &Value) -> Value {
+pub fn review_json(user: &str, overrides: &Value) -> Value {
     let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
-    for (field, value) in more.as_object().expect("fields") {
+    for (field, value) in overrides.as_object().expect("fields") {
         review[field] = value.clone();
     }
     review
 }
 
 /// A valid spec.
-pub fn spec() -> Value {
+pub fn valid_request_spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2"})
 }
 
@@ -73,30 +73,30 @@ impl World {
 
     /// With people only.
     pub async fn empty() -> Self {
-        serving().await;
+        ensure_serving().await;
         let client = crate::kubernetes::client("admin").await;
-        let namespace = crate::kubernetes::namespace(&client).await;
+        let namespace = crate::kubernetes::create_namespace(&client).await;
         let world = Self { namespace };
         for (role, people) in [
             ("confman-edit", &["ada", "bob", "cleo", "dan"][..]),
             ("confman-reviewer", &["ada", "bob", "cleo"][..]),
         ] {
-            world.bind(role, people).await;
+            world.bind_role(role, people).await;
         }
-        world.wait_right("dan", "create", "publishrequests").await;
-        world.wait_right("cleo", "approve", "confignamespaces").await;
+        world.wait_for_permission("dan", "create", "publishrequests").await;
+        world.wait_for_permission("cleo", "approve", "confignamespaces").await;
         world
     }
 
     /// Waits until the API server knows that `user` may `verb` our `resource` here: it takes roles up a moment after they are stored.
-    async fn wait_right(&self, user: &str, verb: &str, resource: &str) {
-        let asked = json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": {
+    async fn wait_for_permission(&self, user: &str, verb: &str, resource: &str) {
+        let access_review = json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": {
             "namespace": self.namespace, "group": "confman.io", "resource": resource, "verb": verb}}});
-        let asked: SubjectAccessReview = serde_json::from_value(asked).expect("a question");
+        let access_review: SubjectAccessReview = serde_json::from_value(access_review).expect("a question");
         let api = Api::all(crate::kubernetes::client("admin").await);
         eventually(&format!("{user} may {verb} {resource}"), async || {
-            let answer = api.create(&PostParams::default(), &asked).await;
-            let status = answer.expect("it is answered").status.unwrap_or_default();
+            let response = api.create(&PostParams::default(), &access_review).await;
+            let status = response.expect("it is answered").status.unwrap_or_default();
             if status.allowed { Ok(()) } else { Err(status) }
         })
         .await;
@@ -112,7 +112,7 @@ impl World {
     /// Turns the webhook off here, and waits until the API server has noticed: a policy then refuses unstamped requests.
     pub async fn bypass_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, json!("true")).await;
-        let probe = json!({"metadata": {"name": "probe"}, "spec": spec()}).to_string();
+        let probe = json!({"metadata": {"name": "probe"}, "spec": valid_request_spec()}).to_string();
         eventually("the webhook is not called", async || {
             match self.post("ada", "publishrequests", probe.clone(), "dryRun=All").await {
                 Err(kube::Error::Api(status)) if status.message.contains("must name you") => Ok(()),
@@ -123,7 +123,7 @@ impl World {
     }
 
     /// Turns the webhook on again. The API server notices a moment later.
-    pub async fn with_webhook(&self) {
+    pub async fn enable_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, Value::Null).await;
     }
 
@@ -135,8 +135,8 @@ impl World {
     }
 
     /// Gives `people` a role of the whole Kubernetes here.
-    pub async fn bind(&self, role: &str, people: &[&str]) {
-        let subjects: Vec<_> = people
+    pub async fn bind_role(&self, role: &str, users: &[&str]) {
+        let subjects: Vec<_> = users
             .iter()
             .map(|name| json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": name}))
             .collect();
@@ -146,7 +146,7 @@ impl World {
     }
 
     /// Lets somebody write config namespaces and clusters here, status too, but not govern or manage.
-    pub async fn may_write_namespaces(&self, user: &str) {
+    pub async fn grant_write_access(&self, user: &str) {
         let role = json!({"metadata": {"name": "writer"}, "rules": [{"apiGroups": ["confman.io"], "verbs": ["get", "create",
             "update", "patch", "delete"], "resources": ["confignamespaces", "confignamespaces/status", "confmanclusters",
             "confmanclusters/status"]}]});
@@ -155,7 +155,7 @@ impl World {
             "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "writer"}});
         self.api::<Role>("admin").await.must_create(role).await;
         self.api::<RoleBinding>("admin").await.must_create(binding).await;
-        self.wait_right(user, "delete", "confignamespaces").await;
+        self.wait_for_permission(user, "delete", "confignamespaces").await;
     }
 
     /// Creates the `ConfmanCluster` named `demo`.
@@ -167,7 +167,7 @@ impl World {
     }
 
     /// The spec of the sample `ConfigNamespace`.
-    pub fn payments() -> Value {
+    pub fn payments_spec() -> Value {
         json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments",
             "roles": {"editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
             "workflow": {"requireApproval": true, "minApprovers": 1}})
@@ -182,33 +182,33 @@ impl World {
     }
 
     /// The same as the operator.
-    pub async fn operator<K>(&self) -> Api<K>
+    pub async fn operator_api<K>(&self) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
     {
-        let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
+        let client = Client::try_from(service_account_config("confman-operator").await).expect("a client can be built");
         Api::namespaced(client, &self.namespace)
     }
 
     /// Runs an operator for this Kubernetes namespace, with the rights of the installed one, until the handle is dropped.
-    pub async fn operate(&self, nodes: &Nodes, unguarded: bool) -> AbortOnDropHandle<anyhow::Result<()>> {
+    pub async fn run_operator(&self, nodes: &LocalNodes, unguarded: bool) -> AbortOnDropHandle<anyhow::Result<()>> {
         let operator = "system:serviceaccount:confman-system:confman-operator";
-        self.bind("confman-cluster-host", &[operator]).await;
+        self.bind_role("confman-cluster-host", &[operator]).await;
         let args = RunArgs {
             namespace: "confman-system".to_owned(),
             watch_namespace: Some(self.namespace.clone()),
             identity: "one".to_owned(),
             observe_address: ([127, 0, 0, 1], 0).into(),
             unguarded,
-            nodes: vec![nodes.elsewhere(&self.namespace, "demo")],
+            nodes: vec![nodes.address_overrides(&self.namespace, "demo")],
         };
-        let config = account("confman-operator").await;
-        let operating = confman_operator::run::operate(config, args, CancellationToken::new());
+        let config = service_account_config("confman-operator").await;
+        let operating = confman_operator::run::run_with_config(config, args, CancellationToken::new());
         AbortOnDropHandle::new(tokio::spawn(operating))
     }
 
     /// Starts the only node of the cluster `demo`, once the operator has made its Secrets.
-    pub async fn start_node(&self, nodes: &Nodes) {
+    pub async fn start_node(&self, nodes: &LocalNodes) {
         let cluster = self.api::<ConfmanCluster>("admin").await.must_get("demo").await;
         let client = crate::kubernetes::client("admin").await;
         nodes.mount_secrets(&client, &self.namespace, "demo").await;
@@ -217,8 +217,8 @@ impl World {
 
     /// Has platform create the sample `ConfigNamespace`.
     pub async fn create_payments(&self) {
-        let made = self.create("platform", "confignamespaces", "payments", Self::payments());
-        made.await.expect("platform governs");
+        let created = self.create("platform", "confignamespaces", "payments", Self::payments_spec());
+        created.await.expect("platform governs");
     }
 
     /// Makes an object as `user`, from the bytes that a person would send.
@@ -247,47 +247,50 @@ impl World {
     }
 
     /// Creates the object `text` as `user`, and returns the warnings of the API server.
-    pub async fn warnings(&self, user: &str, plural: &str, text: String) -> String {
+    pub async fn create_with_warnings(&self, user: &str, plural: &str, text: String) -> String {
         let path = format!("/apis/confman.io/v1alpha1/namespaces/{}/{plural}", self.namespace);
         let request = http::Request::post(path).header("content-type", "application/json");
         let request = request.body(text.into_bytes().into()).expect("a request");
-        let answer = crate::kubernetes::client(user).await.send(request).await;
-        let answer = answer.expect("an answer");
-        assert_eq!(answer.status(), 201);
-        let warnings = answer.headers().get_all("warning").iter();
+        let response = crate::kubernetes::client(user).await.send(request).await;
+        let response = response.expect("an answer");
+        assert_eq!(response.status(), 201);
+        let warnings = response.headers().get_all("warning").iter();
         warnings.map(|text| text.to_str().expect("text")).collect()
     }
 
     /// Makes a request as `user`.
-    pub async fn ask(&self, user: &str, name: &str) -> PublishRequest {
-        let made = self.create(user, "publishrequests", name, spec()).await;
-        serde_json::from_value(made.expect("it is admitted")).expect("a request")
+    pub async fn submit(&self, user: &str, name: &str) -> PublishRequest {
+        let created = self.create(user, "publishrequests", name, valid_request_spec()).await;
+        serde_json::from_value(created.expect("it is admitted")).expect("a request")
     }
 
     /// Makes a request of ada's that the cluster has accepted, as the operator says.
-    pub async fn accepted(&self, name: &str) -> PublishRequest {
-        self.ask("ada", name).await;
-        self.say(name, json!({"state": "PendingReview", "digest": DIGEST}))
+    pub async fn create_accepted_request(&self, name: &str) -> PublishRequest {
+        self.submit("ada", name).await;
+        self.set_status(name, json!({"state": "PendingReview", "digest": DIGEST}))
             .await
     }
 
     /// The operator writes status.
-    pub async fn say(&self, name: &str, status: Value) -> PublishRequest {
-        let api = self.operator().await;
+    pub async fn set_status(&self, name: &str, status: Value) -> PublishRequest {
+        let api = self.operator_api().await;
         let written = api.merge_status(name, &json!({"status": status})).await;
         written.expect("the operator may write status")
     }
 
     /// Changes status as `user`, by JSON patch.
-    pub async fn patch(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
+    pub async fn patch_status(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
         let api = self.api::<PublishRequest>(user).await;
         api.patch_status(name, &PatchParams::default(), &json_patch(patch))
             .await
     }
 
     /// Adds a review as `user`, with `more` over what is usual.
-    pub async fn review(&self, user: &str, name: &str, more: Value) -> kube::Result<PublishRequest> {
-        self.api(user).await.add_review(name, review(user, &more)).await
+    pub async fn add_review(&self, user: &str, name: &str, overrides: Value) -> kube::Result<PublishRequest> {
+        self.api(user)
+            .await
+            .add_review(name, review_json(user, &overrides))
+            .await
     }
 
     /// Has admission sign a stamp of the object `name`, as the operator does; the signed stamp, or why there is none. Asserts that
@@ -300,17 +303,17 @@ impl World {
     ) -> Result<Signed<S>, String> {
         let key = self.stamp_key().await;
         stored.verify(&key).expect_err("the webhook writes no signature");
-        let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
+        let client = Client::try_from(service_account_config("confman-operator").await).expect("a client can be built");
         let request = SignRequest {
             resource: resource.to_owned(),
             namespace: self.namespace.clone(),
             name: name.to_owned(),
             mac: stored.signature.clone(),
         };
-        let answer = AdmissionClient::new(client).sign(&request).await;
-        let signature = match answer.map_err(|error| format!("{error:#}"))? {
-            Verdict::Accepted(response) => response.signature,
-            Verdict::Refused(_, message) => return Err(message),
+        let result = AdmissionClient::new(client).sign(&request).await;
+        let signature = match result.map_err(|error| format!("{error:#}"))? {
+            CommandResult::Accepted(response) => response.signature,
+            CommandResult::Refused(_, message) => return Err(message),
         };
         let signed = Signed {
             signature,

@@ -13,7 +13,7 @@ async fn authorize(Json(mut review): Json<Value>) -> Json<Value> {
 }
 
 #[tokio::test]
-async fn an_authorizer_can_decide_by_the_extra_of_a_user() {
+async fn access_review_passes_user_extra_to_authorizer() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
     let path = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
@@ -23,7 +23,9 @@ async fn an_authorizer_can_decide_by_the_extra_of_a_user() {
     for (oid, expected) in [("reviewer", true), ("other", false)] {
         let user = json!({"username": "ada@example.com", "extra": {"oid": [oid]}});
         let user: UserInfo = serde_json::from_value(user).expect("a user");
-        let allowed = lookup.may(&user, "approve", ("publishrequests", "apps", "one")).await;
+        let allowed = lookup
+            .is_authorized(&user, "approve", ("publishrequests", "apps", "one"))
+            .await;
         assert_eq!(allowed, Ok(expected), "{oid}");
     }
 }

@@ -4,7 +4,7 @@
 use confman_api::webhook::Network;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::world::{DIGEST, World, refusal, spec};
+use confman_operator_testing::world::{DIGEST, World, expect_denial, valid_request_spec};
 use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
@@ -15,89 +15,89 @@ struct Case {
 }
 
 /// Puts a value into its place in a spec.
-type Put<'a> = &'a dyn Fn(Value) -> Value;
+type Embed<'a> = &'a dyn Fn(Value) -> Value;
 
 /// Every mistake that `schema` knows, at `field` and below.
-fn collect(schema: &Value, field: &str, put: Put<'_>, cases: &mut Vec<Case>) {
+fn collect_cases(schema: &Value, field: &str, embed: Embed<'_>, cases: &mut Vec<Case>) {
     let mut add = |field: &str, spec| {
         let field = field.to_owned();
         cases.push(Case { field, spec });
     };
-    for wrong in wrong_values(schema) {
-        add(field, put(wrong));
+    for wrong in invalid_values(schema) {
+        add(field, embed(wrong));
     }
-    for name in names(&schema["required"]) {
-        let mut object = least(schema, "");
+    for name in string_items(&schema["required"]) {
+        let mut object = minimal_value(schema, "");
         object.as_object_mut().expect("an object").remove(name);
-        add(name, put(object));
+        add(name, embed(object));
     }
-    if let Some(most) = schema["maxItems"].as_u64() {
-        let items = (0..=most).map(|number| numbered(&schema["items"], number));
-        add(field, put(items.collect()));
+    if let Some(max_items) = schema["maxItems"].as_u64() {
+        let items = (0..=max_items).map(|number| unique_item(&schema["items"], number));
+        add(field, embed(items.collect()));
     }
     for (name, below) in schema["properties"].as_object().into_iter().flatten() {
-        let put_below = |value| {
-            let mut object = least(schema, "");
+        let embed_below = |value| {
+            let mut object = minimal_value(schema, "");
             object[name] = value;
-            put(object)
+            embed(object)
         };
-        collect(below, &format!("{field}.{name}"), &put_below, cases);
+        collect_cases(below, &format!("{field}.{name}"), &embed_below, cases);
     }
     if schema["items"].is_object() {
-        collect(
+        collect_cases(
             &schema["items"],
             &format!("{field}[0]"),
-            &|value| put(json!([value])),
+            &|value| embed(json!([value])),
             cases,
         );
     }
     if schema["additionalProperties"].is_object() {
         let below = &schema["additionalProperties"];
-        collect(below, field, &|value| put(json!({"a": value})), cases);
+        collect_cases(below, field, &|value| embed(json!({"a": value})), cases);
     }
 }
 
-fn names(list: &Value) -> impl Iterator<Item = &str> {
+fn string_items(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
 /// Values of `schema` that break one of its limits each.
-fn wrong_values(schema: &Value) -> Vec<Value> {
+fn invalid_values(schema: &Value) -> Vec<Value> {
     let mut wrong = match schema["type"].as_str() {
         Some("string") => vec![json!(5)],
         Some(_) => vec![json!("text")],
         None => Vec::new(),
     };
     let number = |limit: &str| schema[limit].as_i64();
-    wrong.extend(number("minimum").map(|least| json!(least - 1)));
-    wrong.extend(number("maximum").map(|most| json!(most + 1)));
+    wrong.extend(number("minimum").map(|min| json!(min - 1)));
+    wrong.extend(number("maximum").map(|max| json!(max + 1)));
     let length = |limit: &str| schema[limit].as_u64().and_then(|length| usize::try_from(length).ok());
-    wrong.extend(length("minLength").filter(|least| *least > 0).map(|_| json!("")));
-    wrong.extend(length("maxLength").map(|most| json!("a".repeat(most + 1))));
+    wrong.extend(length("minLength").filter(|min| *min > 0).map(|_| json!("")));
+    wrong.extend(length("maxLength").map(|max| json!("a".repeat(max + 1))));
     wrong.extend(schema["pattern"].as_str().map(|_| json!("# no such thing #")));
     wrong.extend(schema["enum"].as_array().map(|_| json!("Nonsense")));
     wrong
 }
 
 /// The smallest value that `schema` allows for the field `name`.
-fn least(schema: &Value, name: &str) -> Value {
+fn minimal_value(schema: &Value, name: &str) -> Value {
     match schema["type"].as_str() {
         Some("object") => {
-            let required = names(&schema["required"]);
-            let fields = required.map(|name| (name.to_owned(), least(&schema["properties"][name], name)));
+            let required = string_items(&schema["required"]);
+            let fields = required.map(|name| (name.to_owned(), minimal_value(&schema["properties"][name], name)));
             let mut object = Value::Object(fields.collect());
             // A check needs one of two fields, and so does a watch.
             let optional = &schema["properties"];
             if optional["max"].is_object() {
                 object["max"] = json!(1);
             } else if optional["checks"].is_object() && object["workloads"].is_null() {
-                object["workloads"] = json!([least(&optional["workloads"]["items"], "")]);
+                object["workloads"] = json!([minimal_value(&optional["workloads"]["items"], "")]);
             }
             object
         }
         Some("array") => {
             let fewest = 0..schema["minItems"].as_u64().unwrap_or(0);
-            fewest.map(|_| least(&schema["items"], "")).collect()
+            fewest.map(|_| minimal_value(&schema["items"], "")).collect()
         }
         Some("integer") => json!(schema["minimum"].as_i64().unwrap_or(1)),
         Some("boolean") => json!(false),
@@ -111,8 +111,8 @@ fn least(schema: &Value, name: &str) -> Value {
 }
 
 /// An item that differs from the others of its list.
-fn numbered(schema: &Value, number: u64) -> Value {
-    let mut item = least(schema, "");
+fn unique_item(schema: &Value, number: u64) -> Value {
+    let mut item = minimal_value(schema, "");
     if let Some(fields) = item.as_object_mut() {
         for (name, value) in fields {
             if value == "a" {
@@ -126,23 +126,23 @@ fn numbered(schema: &Value, number: u64) -> Value {
 }
 
 /// Tries every mistake in the spec of `K` over a valid one, which may depend on the field.
-async fn refuse_all<K: CustomResourceExt>(world: &World, user: &str, valid: impl Fn(&str) -> Value) {
-    let definition = serde_json::to_value(K::crd()).expect("a definition is JSON");
-    let schema = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
+async fn assert_invalid_fields_denied<K: CustomResourceExt>(world: &World, user: &str, valid: impl Fn(&str) -> Value) {
+    let crd = serde_json::to_value(K::crd()).expect("a definition is JSON");
+    let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
     let mut cases = Vec::new();
     for (name, below) in schema["properties"].as_object().expect("fields") {
         // Whose stamp that is and who may write it is tried elsewhere.
         if name == "requestedBy" {
             continue;
         }
-        let put = |value| {
+        let embed = |value| {
             let mut spec = valid(name);
             spec[name] = value;
             spec
         };
-        collect(below, &format!("spec.{name}"), &put, &mut cases);
+        collect_cases(below, &format!("spec.{name}"), &embed, &mut cases);
     }
-    for name in names(&schema["required"]) {
+    for name in string_items(&schema["required"]) {
         let mut spec = valid(name);
         spec.as_object_mut().expect("fields").remove(name);
         let field = name.to_owned();
@@ -152,15 +152,15 @@ async fn refuse_all<K: CustomResourceExt>(world: &World, user: &str, valid: impl
     let mut wrong = Vec::new();
     for Case { field, spec } in cases {
         let text = json!({"metadata": {"name": "wrong"}, "spec": spec}).to_string();
-        let said = match world.post(user, &K::crd().spec.names.plural, text, "dryRun=All").await {
+        let message = match world.post(user, &K::crd().spec.names.plural, text, "dryRun=All").await {
             Err(kube::Error::Api(status)) => status.message.clone(),
             other => format!("{other:?}"),
         };
-        if !said.contains(&field) || said.starts_with("Ok(") {
+        if !message.contains(&field) || message.starts_with("Ok(") {
             let spec: String = spec.to_string().chars().take(400).collect();
             wrong.push(format!(
                 "{field}: {}\n  {spec}",
-                said.chars().take(400).collect::<String>()
+                message.chars().take(400).collect::<String>()
             ));
         }
     }
@@ -173,9 +173,9 @@ async fn refuse_all<K: CustomResourceExt>(world: &World, user: &str, valid: impl
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_field_of_a_config_namespace_refuses_what_it_cannot_be() {
+async fn every_config_namespace_field_rejects_invalid_values() {
     let world = World::new().await;
-    refuse_all::<ConfigNamespace>(
+    assert_invalid_fields_denied::<ConfigNamespace>(
         &world,
         "platform",
         |_| json!({"clusterRef": {"name": "demo"}, "path": "/teams/wrong"}),
@@ -184,10 +184,10 @@ async fn every_field_of_a_config_namespace_refuses_what_it_cannot_be() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_field_of_a_publish_request_refuses_what_it_cannot_be() {
+async fn every_publish_request_field_rejects_invalid_values() {
     let world = World::new().await;
-    refuse_all::<PublishRequest>(&world, "ada", |field| {
-        let mut valid = spec();
+    assert_invalid_fields_denied::<PublishRequest>(&world, "ada", |field| {
+        let mut valid = valid_request_spec();
         match field {
             "value" | "json" | "binary" | "secretRef" | "draft" => {
                 drop(valid.as_object_mut().expect("fields").remove("text"));
@@ -205,21 +205,21 @@ async fn every_field_of_a_publish_request_refuses_what_it_cannot_be() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_field_of_a_cluster_refuses_what_it_cannot_be() {
+async fn every_cluster_field_rejects_invalid_values() {
     let world = World::empty().await;
-    refuse_all::<ConfmanCluster>(&world, "platform", |_| cluster()).await;
+    assert_invalid_fields_denied::<ConfmanCluster>(&world, "platform", |_| cluster_spec()).await;
 }
 
-fn cluster() -> Value {
+fn cluster_spec() -> Value {
     json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"]})
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_contradicts_itself_is_refused_with_what_to_change() {
+async fn contradictory_specs_are_denied_with_advice() {
     let world = World::new().await;
     let hook = |url: &str, headers: Value| json!({"webhooks": [{"name": "deploy", "url": url, "secretRef": {"name": "hook"}, "headers": headers}]});
     let schema = |name: &str, value: Value| json!({"schema": {name: value, "inline": "{}"}});
-    let of_map = json!({"name": "schemas", "key": "schema.json", "digest": DIGEST});
+    let config_map_ref = json!({"name": "schemas", "key": "schema.json", "digest": DIGEST});
 
     let clusters = [
         (json!({"replicas": 2}), "an even number tolerates no more failures"),
@@ -234,7 +234,7 @@ async fn what_contradicts_itself_is_refused_with_what_to_change() {
             "there is no ConfmanCluster nowhere",
         ),
         (
-            schema("configMapRef", of_map),
+            schema("configMapRef", config_map_ref),
             "exactly one of inline, ref and configMapRef",
         ),
         (
@@ -276,20 +276,20 @@ async fn what_contradicts_itself_is_refused_with_what_to_change() {
         ),
     ];
     for (plural, valid, cases) in [
-        ("confmanclusters", cluster(), &clusters[..]),
-        ("confignamespaces", World::payments(), &namespaces[..]),
-        ("publishrequests", spec(), &requests[..]),
+        ("confmanclusters", cluster_spec(), &clusters[..]),
+        ("confignamespaces", World::payments_spec(), &namespaces[..]),
+        ("publishrequests", valid_request_spec(), &requests[..]),
     ] {
-        for (more, said) in cases {
-            let spec = with(valid.clone(), more.clone());
-            let message = refusal(world.create("platform", plural, "wrong", spec.clone()).await);
-            assert!(message.contains(said), "{spec}: {message}");
+        for (overrides, expected) in cases {
+            let spec = with_overrides(valid.clone(), overrides.clone());
+            let message = expect_denial(world.create("platform", plural, "wrong", spec.clone()).await);
+            assert!(message.contains(expected), "{spec}: {message}");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
+async fn changes_to_immutable_fields_are_denied_with_advice() {
     let world = World::new().await;
     let clusters = world.api::<ConfmanCluster>("platform").await;
     let until_bootstrap = json!({"storage": {"size": "5Gi", "storageClassName": "fats"},
@@ -303,10 +303,10 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
     }
 
     let bootstrapped = json!({"status": {"clusterId": "demo-1"}});
-    let operator = world.operator::<ConfmanCluster>().await;
-    let told = operator.merge_status("demo", &bootstrapped).await;
-    told.expect("the operator may");
-    for (change, said) in [
+    let operator = world.operator_api::<ConfmanCluster>().await;
+    let result = operator.merge_status("demo", &bootstrapped).await;
+    result.expect("the operator may");
+    for (change, expected) in [
         (json!({"replicas": 4}), "an even number tolerates no more failures"),
         (json!({"storage": {"size": "1Gi"}}), "volumes cannot shrink"),
         (
@@ -332,21 +332,21 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
             "topologyKey",
         ),
     ] {
-        let message = refusal(clusters.merge("demo", &json!({"spec": change})).await);
-        assert!(message.contains(said), "{change}: {message}");
+        let message = expect_denial(clusters.merge("demo", &json!({"spec": change})).await);
+        assert!(message.contains(expected), "{change}: {message}");
     }
     let namespaces = world.api::<ConfigNamespace>("platform").await;
-    for (change, said) in [
+    for (change, expected) in [
         (json!({"path": "/teams/other"}), "path is immutable"),
         (json!({"clusterRef": {"name": "other"}}), "clusterRef"),
     ] {
-        let message = refusal(namespaces.merge("payments", &json!({"spec": change})).await);
-        assert!(message.contains(said), "{change}: {message}");
+        let message = expect_denial(namespaces.merge("payments", &json!({"spec": change})).await);
+        assert!(message.contains(expected), "{change}: {message}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_opens_to_webhooks_exactly_what_its_nodes_read_as_a_network() {
+async fn webhook_allowlist_validation_matches_node_parser() {
     let world = World::empty().await;
     for text in [
         "10.96.0.10/32",
@@ -368,13 +368,13 @@ async fn a_cluster_opens_to_webhooks_exactly_what_its_nodes_read_as_a_network() 
         "::ffff:10.0.0.0/104",
         "receiver.shop.svc",
     ] {
-        let spec = with(cluster(), json!({"webhooks": {"allow": [text]}}));
+        let spec = with_overrides(cluster_spec(), json!({"webhooks": {"allow": [text]}}));
         let object = json!({"metadata": {"name": "wrong"}, "spec": spec}).to_string();
-        let made = world.post("platform", "confmanclusters", object, "dryRun=All").await;
+        let created = world.post("platform", "confmanclusters", object, "dryRun=All").await;
         if text.parse::<Network>().is_ok() {
-            assert!(made.is_ok(), "{text:?} is a network: {made:?}");
+            assert!(created.is_ok(), "{text:?} is a network: {created:?}");
         } else {
-            let message = refusal(made);
+            let message = expect_denial(created);
             assert!(
                 message.contains("spec.webhooks.allow") && message.contains("networks such as 10.96.0.0/12"),
                 "{text:?}: {message}"
@@ -384,19 +384,19 @@ async fn a_cluster_opens_to_webhooks_exactly_what_its_nodes_read_as_a_network() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn network_settings_that_nodes_could_not_use_are_refused() {
+async fn invalid_network_settings_are_denied() {
     let world = World::empty().await;
     let post = async |network: Value| {
-        let object = json!({"metadata": {"name": "proxied"}, "spec": with(cluster(), json!({"network": network}))});
+        let object = json!({"metadata": {"name": "proxied"}, "spec": with_overrides(cluster_spec(), json!({"network": network}))});
         world
             .post("platform", "confmanclusters", object.to_string(), "dryRun=All")
             .await
     };
     let proxy = json!({"url": "http://[fd00::1]:3128", "noProxy": [".corp.example", "fd00::/8"],
         "webhookHosts": ["hooks.example", "*.flows.example"]});
-    let made = post(json!({"trustedProxies": ["10.0.8.0/24"], "egressProxy": proxy})).await;
-    assert!(made.is_ok(), "{made:?}");
-    let message = refusal(post(json!({"trustedProxies": ["10.0.8.1/24"]})).await);
+    let created = post(json!({"trustedProxies": ["10.0.8.0/24"], "egressProxy": proxy})).await;
+    assert!(created.is_ok(), "{created:?}");
+    let message = expect_denial(post(json!({"trustedProxies": ["10.0.8.1/24"]})).await);
     assert!(message.contains("spec.network.trustedProxies"), "{message}");
     for (field, value) in [
         ("url", json!("http://ada:secret@proxy:3128")),
@@ -406,7 +406,8 @@ async fn network_settings_that_nodes_could_not_use_are_refused() {
         ("webhookHosts", json!(["*"])),
         ("webhookHosts", json!(["10.0.0.1"])),
     ] {
-        let message = refusal(post(json!({"egressProxy": with(proxy.clone(), json!({field: value}))})).await);
+        let message =
+            expect_denial(post(json!({"egressProxy": with_overrides(proxy.clone(), json!({field: value}))})).await);
         assert!(
             message.contains(&format!("spec.network.egressProxy.{field}")),
             "{message}"
@@ -415,10 +416,10 @@ async fn network_settings_that_nodes_could_not_use_are_refused() {
 }
 
 /// `spec` with the fields of `more`; null takes one away.
-fn with(mut spec: Value, more: Value) -> Value {
+fn with_overrides(mut spec: Value, overrides: Value) -> Value {
     let fields = spec.as_object_mut().expect("fields");
-    if let Value::Object(more) = more {
-        fields.extend(more);
+    if let Value::Object(overrides) = overrides {
+        fields.extend(overrides);
     }
     fields.retain(|_, value| !value.is_null());
     spec

@@ -4,58 +4,66 @@ use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
 use confman_operator::translate;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::world::{DIGEST, World, assert_refused, review};
+use confman_operator_testing::world::{DIGEST, World, assert_denied, review_json};
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 use serde_json::{Value, json};
 
 const NAME: &str = "demo";
 
-fn stamp(object: &ConfmanCluster) -> Signed<GovernanceStatement> {
+fn governance_stamp(object: &ConfmanCluster) -> Signed<GovernanceStatement> {
     serde_json::from_str(&object.annotations()[GOVERNANCE_STAMP]).expect("a stamp")
 }
 
-async fn change(world: &World, user: &str, spec: Value) -> kube::Result<ConfmanCluster> {
+async fn patch_spec(world: &World, user: &str, spec: Value) -> kube::Result<ConfmanCluster> {
     let patch = json!({ "spec": spec });
     let api = world.api::<ConfmanCluster>(user).await;
     api.merge(NAME, &patch).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_changes_what_governs_a_cluster_is_stamped_and_the_stamp_stays() {
+async fn cluster_governance_change_is_stamped_and_stamp_persists() {
     let world = World::new().await;
     let api = world.api::<ConfmanCluster>("platform").await;
-    let made = api.must_get(NAME).await;
-    assert!(!made.annotations().contains_key(GOVERNANCE_STAMP), "it begins without");
+    let created = api.must_get(NAME).await;
+    assert!(
+        !created.annotations().contains_key(GOVERNANCE_STAMP),
+        "it begins without"
+    );
     let delegations = json!({"delegations": [{"kubernetesNamespace": "payments", "paths": ["/teams/payments"]}]});
-    let changed = change(&world, "platform", delegations).await.expect("platform governs");
-    let first = stamp(&changed);
+    let changed = patch_spec(&world, "platform", delegations)
+        .await
+        .expect("platform governs");
+    let first = governance_stamp(&changed);
     world.sign("confmanclusters", NAME, &first).await.expect("it is signed");
-    let said = &first.statement;
-    assert_eq!((said.user.username.as_str(), said.previous), ("platform", None));
-    assert_eq!(Some(said.cluster_id.to_string()), changed.uid());
+    let statement = &first.statement;
+    assert_eq!(
+        (statement.user.username.as_str(), statement.previous),
+        ("platform", None)
+    );
+    assert_eq!(Some(statement.cluster_id.to_string()), changed.uid());
     let governance = translate::cluster_governance(&changed.spec).expect("it is valid");
-    assert_eq!(said.governance_digest, governance.digest());
+    assert_eq!(statement.governance_digest, governance.digest());
 
     // What is left out, forged or said again is what it was.
     let mut bare = changed.clone();
     bare.metadata.annotations = None;
     bare.spec.image = "localhost/confman-node:next".to_owned();
     let replaced = api.replace(NAME, &PostParams::default(), &bare).await;
-    assert_eq!(stamp(&replaced.expect("it can be replaced")), first);
+    assert_eq!(governance_stamp(&replaced.expect("it can be replaced")), first);
     let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
     let patched = api.merge(NAME, &forged).await;
-    assert_eq!(stamp(&patched.expect("what is forged is not stored")), first);
+    assert_eq!(governance_stamp(&patched.expect("what is forged is not stored")), first);
     let admins = json!({"rootAdmins": ["user:platform", "user:admin"]});
-    let second = stamp(&change(&world, "admin", admins).await.expect("admin governs"));
+    let second = governance_stamp(&patch_spec(&world, "admin", admins).await.expect("admin governs"));
     assert_eq!(second.statement.user.username, "admin");
     assert_ne!(second.statement.governance_digest, first.statement.governance_digest);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
+async fn cluster_governance_requires_govern_verb_and_valid_fields() {
     let world = World::new().await;
-    world.may_write_namespaces("dan").await;
+    world.grant_write_access("dan").await;
     let delegated = |path: &str| json!({"delegations": [{"kubernetesNamespace": "dans", "paths": [path]}]});
     for spec in [
         json!({"rootAdmins": ["user:dan"]}),
@@ -63,7 +71,7 @@ async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
         delegated("/"),
         json!({"auth": {"apiKeysSecretRef": {"name": "keys-of-dan"}}}),
     ] {
-        assert_refused(change(&world, "dan", spec).await, "dan may not change");
+        assert_denied(patch_spec(&world, "dan", spec).await, "dan may not change");
     }
     for (spec, named) in [
         (json!({"rootAdmins": []}), "spec.rootAdmins"),
@@ -74,68 +82,70 @@ async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
             "spec.delegations[0].paths",
         ),
     ] {
-        assert_refused(change(&world, "platform", spec).await, named);
+        assert_denied(patch_spec(&world, "platform", spec).await, named);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_agrees_to_what_loosens_a_cluster_is_stamped() {
-    let (signed_for, own) = agree_to_what_loosens(&World::new().await).await;
+async fn approval_of_cluster_loosening_is_stamped() {
+    let (signed_for, own) = approve_cluster_loosening(&World::new().await).await;
     assert_eq!(signed_for, own);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_agrees_in_an_adopted_cluster_is_stamped_for_the_object_that_its_nodes_know() {
+async fn approval_in_adopted_cluster_binds_original_object_uid() {
     let (world, first) = (World::empty().await, uuid::Uuid::new_v4().to_string());
     let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
         "adoptClusterId": format!("{first}-2")});
-    let made = world.create("platform", "confmanclusters", NAME, spec).await;
-    made.expect("platform may make clusters");
-    let (signed_for, _) = agree_to_what_loosens(&world).await;
+    let created = world.create("platform", "confmanclusters", NAME, spec).await;
+    created.expect("platform may make clusters");
+    let (signed_for, _) = approve_cluster_loosening(&world).await;
     assert_eq!(signed_for, first);
 }
 
 /// Has those who may not, and one who may, agree; the UID that the stamp names, and that of the object.
-async fn agree_to_what_loosens(world: &World) -> (String, String) {
-    let operator = world.operator::<ConfmanCluster>().await;
-    let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
+async fn approve_cluster_loosening(world: &World) -> (String, String) {
+    let operator = world.operator_api::<ConfmanCluster>().await;
+    let pending = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "user:dan becomes admin of /"}}});
-    let told = operator.merge_status(NAME, &waits).await;
-    told.expect("the operator may");
-    let agree = async |user: &str| {
+    let result = operator.merge_status(NAME, &pending).await;
+    result.expect("the operator may");
+    let approve = async |user: &str| {
         let api = world.api::<ConfmanCluster>(user).await;
-        api.add_review(NAME, review(user, &json!({}))).await
+        api.add_review(NAME, review_json(user, &json!({}))).await
     };
-    assert_refused(agree("platform").await, "nobody reviews their own request");
-    world.may_write_namespaces("dan").await;
-    assert_refused(agree("dan").await, "dan may not govern");
-    let agreed = agree("admin").await.expect("admin governs too");
-    let review = &agreed.status.expect("a status").reviews[0];
+    assert_denied(approve("platform").await, "nobody reviews their own request");
+    world.grant_write_access("dan").await;
+    assert_denied(approve("dan").await, "dan may not govern");
+    let approved = approve("admin").await.expect("admin governs too");
+    let review = &approved.status.expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");
     world
         .sign("confmanclusters", NAME, &signed)
         .await
         .expect("it is signed");
-    (signed.statement.object_uid, agreed.metadata.uid.unwrap_or_default())
+    (signed.statement.object_uid, approved.metadata.uid.unwrap_or_default())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exported_cluster_can_be_created_again_and_loses_its_stamp() {
+async fn exported_cluster_is_recreated_without_stamp() {
     let world = World::new().await;
     let admins = json!({"rootAdmins": ["user:platform", "user:admin"]});
-    let exported = change(&world, "platform", admins).await.expect("platform governs");
+    let exported = patch_spec(&world, "platform", admins).await.expect("platform governs");
     let copy = json!({"metadata": {"name": "copy", "annotations": exported.annotations()}, "spec": exported.spec});
-    let made = world.api::<ConfmanCluster>("admin").await.must_create(copy).await;
-    assert!(!made.annotations().contains_key(GOVERNANCE_STAMP));
+    let created = world.api::<ConfmanCluster>("admin").await.must_create(copy).await;
+    assert!(!created.annotations().contains_key(GOVERNANCE_STAMP));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn creating_a_cluster_with_fewer_than_two_people_as_admins_warns() {
+async fn cluster_with_single_human_admin_warns() {
     let world = World::new().await;
     let warnings = async |name: &str, second: &str| {
         let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": name},
             "spec": {"replicas": 1, "rootAdmins": ["user:ada", second]}});
-        world.warnings("platform", "confmanclusters", cluster.to_string()).await
+        world
+            .create_with_warnings("platform", "confmanclusters", cluster.to_string())
+            .await
     };
     let warning = warnings("alone", "user:kubernetes-admin").await;
     assert!(warning.contains("user:kubernetes-admin is not a person"), "{warning}");
@@ -143,7 +153,7 @@ async fn creating_a_cluster_with_fewer_than_two_people_as_admins_warns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_user_in_200_groups_is_stamped_from_cluster_version_2() {
+async fn stamping_200_groups_requires_cluster_version_2() {
     let world = World::new().await;
     let mut groups: Vec<_> = (0..200)
         .map(|number| format!("8f14e45f-ceea-467f-a0e6-{number:012}"))
@@ -155,11 +165,11 @@ async fn a_user_in_200_groups_is_stamped_from_cluster_version_2() {
     let client = kube::Client::try_from(config).expect("a client");
     let api = kube::Api::<ConfmanCluster>::namespaced(client, &world.namespace);
     let change = json!({"spec": {"rootAdmins": ["user:platform", "user:eve"]}});
-    assert_refused(api.merge(NAME, &change).await, "at most 64");
+    assert_denied(api.merge(NAME, &change).await, "at most 64");
 
     let raised = json!({"status": {"clusterVersion": 2}});
-    let operator = world.operator::<ConfmanCluster>().await;
+    let operator = world.operator_api::<ConfmanCluster>().await;
     operator.merge_status(NAME, &raised).await.expect("the operator may");
     let changed = api.merge(NAME, &change).await.expect("200 groups fit");
-    assert_eq!(stamp(&changed).statement.user.groups.len(), 200);
+    assert_eq!(governance_stamp(&changed).statement.user.groups.len(), 200);
 }

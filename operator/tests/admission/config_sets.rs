@@ -3,31 +3,31 @@
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_operator::translate::{self, config_set};
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::world::{DIGEST, World, assert_refused};
+use confman_operator_testing::world::{DIGEST, World, assert_denied};
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 use serde_json::{Value, json};
 
-fn spec() -> Value {
+fn config_set_spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "values": {"host": "db-1", "port": 5432}})
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_whole_last_edit_is_admitted_signed_and_approved() {
+async fn only_complete_last_edit_is_admitted_and_signed() {
     let world = World::new().await;
-    let made = world.create("ada", "configsets", "app", spec()).await;
-    let first: ConfigSet = serde_json::from_value(made.expect("ada edits")).expect("a ConfigSet");
-    let request = config_set::request(&first).expect("it is stamped");
-    let (name, operator) = (request.name_any(), world.operator::<PublishRequest>().await);
+    let created = world.create("ada", "configsets", "app", config_set_spec()).await;
+    let first: ConfigSet = serde_json::from_value(created.expect("ada edits")).expect("a ConfigSet");
+    let request = config_set::build_request(&first).expect("it is stamped");
+    let (name, operator) = (request.name_any(), world.operator_api::<PublishRequest>().await);
     let post = PostParams::default();
 
     let (mut part, mut unowned) = (request.clone(), request.clone());
     part.spec.changes.pop();
-    assert_refused(operator.create(&post, &part).await, "not the request for the last edit");
+    assert_denied(operator.create(&post, &part).await, "not the request for the last edit");
     unowned.spec.config_set_ref = None;
-    assert_refused(operator.create(&post, &unowned).await, "it names ada");
+    assert_denied(operator.create(&post, &unowned).await, "it names ada");
     let as_dan = world.api::<PublishRequest>("dan").await;
-    assert_refused(as_dan.create(&post, &request).await, "only the operator");
+    assert_denied(as_dan.create(&post, &request).await, "only the operator");
     operator.must_create(&request).await;
     let by = request.spec.requested_by.as_ref().expect("a requester");
     let stamp = translate::requester_stamp(by, &world.namespace, &name).expect("a stamp");
@@ -50,35 +50,35 @@ async fn only_the_whole_last_edit_is_admitted_signed_and_approved() {
     let stale = world.sign("publishrequests", &name, &stamp).await;
     assert!(stale.is_err_and(|why| why.contains("last edit")));
     world
-        .say(&name, json!({"state": "PendingReview", "digest": DIGEST}))
+        .set_status(&name, json!({"state": "PendingReview", "digest": DIGEST}))
         .await;
-    assert_refused(world.review("bob", &name, json!({})).await, "last edit");
+    assert_denied(world.add_review("bob", &name, json!({})).await, "last edit");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_the_webhook_nobody_stores_an_edit_in_another_name() {
+async fn forged_edit_author_is_denied_without_webhook() {
     let world = World::without_webhook().await;
-    let mut forged = spec();
+    let mut forged = config_set_spec();
     forged["edit"] = json!({"requestedBy": {"username": "bob"}});
-    assert_refused(
+    assert_denied(
         world.create("ada", "configsets", "app", forged).await,
         "spec.edit must name you",
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_config_set_keeps_its_namespace_and_refuses_what_kubernetes_would_alter() {
+async fn config_set_rejects_lossy_values_and_namespace_change() {
     let world = World::new().await;
-    let mut lossy = spec();
+    let mut lossy = config_set_spec();
     lossy["values"] = json!({"id": 18_014_398_509_481_985_u64, "list": [null]});
-    let refused = world.create("ada", "configsets", "app", lossy).await;
-    assert_refused(refused, "use spec.jsonValues; spec.values.list: it has a null");
+    let result = world.create("ada", "configsets", "app", lossy).await;
+    assert_denied(result, "use spec.jsonValues; spec.values.list: it has a null");
     world
-        .create("ada", "configsets", "app", spec())
+        .create("ada", "configsets", "app", config_set_spec())
         .await
         .expect("it is valid");
     let moved = json!({"spec": {"namespaceRef": {"name": "orders"}}});
-    assert_refused(
+    assert_denied(
         world.api::<ConfigSet>("ada").await.merge("app", &moved).await,
         "namespaceRef is immutable",
     );

@@ -7,8 +7,8 @@ use confman_api::login::{LoginStatement, public_key};
 use confman_api::stamp::Signed;
 use confman_crds::{ConfigNamespace, ConfmanCluster, ConfmanLogin, GOVERNANCE_STAMP, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::service::OpenReplica;
-use confman_operator_testing::world::{DIGEST, World, assert_refused, review, spec};
+use confman_operator_testing::service::UnauthenticatedReplica;
+use confman_operator_testing::world::{DIGEST, World, assert_denied, review_json, valid_request_spec};
 use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
@@ -18,11 +18,11 @@ const NOT_STORED: &str = "has not stored this stamp";
 const ODD_GROUP: &str = r#"a\"],"ü"#;
 
 /// A world with ada's open request `open`, and a replica to call.
-async fn setup() -> (World, OpenReplica) {
+async fn setup() -> (World, UnauthenticatedReplica) {
     let world = World::new().await;
-    world.accepted("open").await;
+    world.create_accepted_request("open").await;
     world.bypass_webhook().await;
-    (world, OpenReplica::start(false).await)
+    (world, UnauthenticatedReplica::start(false).await)
 }
 
 /// The user who stores stamps here; RBAC allows them everything.
@@ -31,7 +31,7 @@ fn eve() -> Value {
 }
 
 /// Eve with another name, another uid, no uid, and one more group.
-fn not_eve() -> [Value; 4] {
+fn eve_variants() -> [Value; 4] {
     let groups = json!([ODD_GROUP, "devs", "leads", "system:masters"]);
     let changes = [
         ("username", json!("bob")),
@@ -66,17 +66,17 @@ fn object(world: &World, kind: &str, spec: &Value) -> Value {
 }
 
 #[track_caller]
-fn assert_unsigned(answer: Result<Value, String>, why: &str) {
-    let message = answer.expect_err("it must not be signed");
+fn assert_unsigned(response: Result<Value, String>, why: &str) {
+    let message = response.expect_err("it must not be signed");
     assert!(message.contains(why), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_requester_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
+async fn direct_requester_stamp_is_storable_only_by_its_user() {
     let (world, replica) = setup().await;
     let api = as_eve::<PublishRequest>(&world).await;
     let stamped = async |user: &Value| {
-        let mut request = object(&world, "PublishRequest", &spec());
+        let mut request = object(&world, "PublishRequest", &valid_request_spec());
         request["spec"]["requestedBy"] = replica.stamp(user, "publishrequests", &Value::Null, &request).await;
         request
     };
@@ -85,9 +85,9 @@ async fn a_requester_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
         replica.sign("publishrequests", request, mac).await
     };
     let own = stamped(&eve()).await;
-    for user in not_eve() {
+    for user in eve_variants() {
         let forged = stamped(&user).await;
-        assert_refused(create(&api, &forged).await, "admission writes");
+        assert_denied(create(&api, &forged).await, "admission writes");
         assert_unsigned(sign(&forged).await, NOT_STORED);
     }
     assert_unsigned(sign(&own).await, NOT_STORED);
@@ -104,13 +104,13 @@ async fn a_requester_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_review_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
+async fn direct_review_stamp_is_storable_only_by_its_user() {
     let (world, replica) = setup().await;
-    let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
+    let pending = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "fewer approvers"}}});
     let namespaces = as_eve::<ConfigNamespace>(&world).await;
     namespaces
-        .merge_status("payments", &waits)
+        .merge_status("payments", &pending)
         .await
         .expect("she may manage");
     for (api, resource, name) in [
@@ -120,16 +120,16 @@ async fn a_review_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
         let old = json!(api.must_get(name).await);
         let stamped = async |user: &Value| {
             let mut new = old.clone();
-            let mut review = review(user["username"].as_str().expect("a name"), &json!({}));
+            let mut review = review_json(user["username"].as_str().expect("a name"), &json!({}));
             new["status"]["reviews"] = json!([review]);
             review["stamp"] = replica.stamp(user, &format!("{resource}/status"), &old, &new).await;
             review
         };
         let sign = async |review: &Value| replica.sign(resource, &old, &review["stamp"]["signature"]).await;
         let store = async |review: &Value| api.merge_status(name, &json!({"status": {"reviews": [review]}})).await;
-        for user in not_eve() {
+        for user in eve_variants() {
             let forged = stamped(&user).await;
-            assert_refused(store(&forged).await, "your");
+            assert_denied(store(&forged).await, "your");
             assert_unsigned(sign(&forged).await, NOT_STORED);
         }
         let mut own = stamped(&eve()).await;
@@ -142,7 +142,7 @@ async fn a_review_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_governance_stamp_from_a_direct_call_can_be_stored_only_by_its_user() {
+async fn direct_governance_stamp_is_storable_only_by_its_user() {
     let (world, replica) = setup().await;
     let cluster = json!(world.api::<ConfmanCluster>("admin").await.must_get("demo").await);
     let mut old_cluster = object(&world, "ConfmanCluster", &cluster["spec"]);
@@ -152,7 +152,7 @@ async fn a_governance_stamp_from_a_direct_call_can_be_stored_only_by_its_user() 
             as_eve::<ConfigNamespace>(&world).await,
             "confignamespaces",
             Value::Null,
-            object(&world, "ConfigNamespace", &World::payments()),
+            object(&world, "ConfigNamespace", &World::payments_spec()),
         ),
         (
             as_eve::<ConfmanCluster>(&world).await,
@@ -171,16 +171,16 @@ async fn a_governance_stamp_from_a_direct_call_can_be_stored_only_by_its_user() 
             replica.sign(resource, &new, &stamp["signature"]).await
         };
         let mut forged = Vec::new();
-        for user in not_eve() {
+        for user in eve_variants() {
             let stamp = replica.stamp(&user, resource, &old, &new).await;
-            assert_refused(create(&api, &with_stamp(&stamp)).await, "must name you, eve");
+            assert_denied(create(&api, &with_stamp(&stamp)).await, "must name you, eve");
             forged.push(stamp);
         }
         let own = replica.stamp(&eve(), resource, &old, &new).await;
         create(&api, &with_stamp(&own)).await.expect("it is her own");
         sign(&own).await.expect("it is stored");
         for stamp in &forged {
-            assert_refused(api.merge("new", &with_stamp(stamp)).await, "must name you, eve");
+            assert_denied(api.merge("new", &with_stamp(stamp)).await, "must name you, eve");
             assert_unsigned(sign(stamp).await, NOT_STORED);
         }
 
@@ -200,7 +200,7 @@ async fn a_governance_stamp_from_a_direct_call_can_be_stored_only_by_its_user() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_is_signed_only_as_its_own_user_stored_it() {
+async fn login_is_signed_only_as_stored_by_its_user() {
     let (world, replica) = setup().await;
     let api = as_eve::<ConfmanLogin>(&world).await;
     let key = |seed| json!(STANDARD.encode(public_key(&[seed; 32])));
@@ -211,28 +211,28 @@ async fn a_login_is_signed_only_as_its_own_user_stored_it() {
         login["spec"]["user"] = replica.stamp(user, "confmanlogins", &Value::Null, &login).await;
         login
     };
-    let refusal = async |login: &Value| {
+    let denial_message = async |login: &Value| {
         let review = json!({"request": {"uid": "u", "resource": {"resource": "confmanlogins"}, "subResource": "status",
             "namespace": world.namespace, "name": login["metadata"]["name"], "operation": "UPDATE", "userInfo": eve(),
             "object": login, "oldObject": login}});
-        let answer = replica.post("/review", &review).await.expect("anybody is answered");
-        assert_eq!(answer["response"]["allowed"], false, "{answer}");
-        answer["response"]["status"]["message"].to_string()
+        let response = replica.post("/review", &review).await.expect("anybody is answered");
+        assert_eq!(response["response"]["allowed"], false, "{response}");
+        response["response"]["status"]["message"].to_string()
     };
-    for user in not_eve() {
+    for user in eve_variants() {
         let forged = stamped(&user, "forged").await;
-        assert_refused(create(&api, &forged).await, "your own name, uid and groups");
-        assert!(refusal(&forged).await.contains("has not stored"));
+        assert_denied(create(&api, &forged).await, "your own name, uid and groups");
+        assert!(denial_message(&forged).await.contains("has not stored"));
     }
     let mut edited = stamped(&eve(), "edited").await;
     edited["spec"]["publicKey"] = key(2);
     create(&api, &edited).await.expect("it names eve");
-    assert!(refusal(&edited).await.contains("not written by admission"));
+    assert!(denial_message(&edited).await.contains("not written by admission"));
 
     // What is signed is the stored object, whatever the caller claims it to be.
     let own = stamped(&eve(), "own").await;
     create(&api, &own).await.expect("it names eve");
-    let mut claimed = stamped(&not_eve()[0], "own").await;
+    let mut claimed = stamped(&eve_variants()[0], "own").await;
     claimed["spec"]["publicKey"] = key(2);
     let status = replica.stamp(&eve(), "confmanlogins/status", &claimed, &claimed).await;
     let stamp: Signed<LoginStatement> = serde_json::from_str(status["stamp"].as_str().expect("text")).expect("a stamp");
@@ -247,12 +247,12 @@ async fn a_login_is_signed_only_as_its_own_user_stored_it() {
         .must_get("demo")
         .await;
     let spec = json!({"replicas": 1, "rootAdmins": ["user:eve"], "adoptClusterId": real.metadata.uid});
-    let made = world.create("platform", "confmanclusters", "look-alike", spec).await;
-    made.expect("platform may make clusters");
+    let created = world.create("platform", "confmanclusters", "look-alike", spec).await;
+    created.expect("platform may make clusters");
     let spec = json!({"clusterRef": {"name": "look-alike"}, "publicKey": key(1)});
     let mut lured = object(&world, "ConfmanLogin", &spec);
     lured["metadata"]["name"] = json!("lured");
     lured["spec"]["user"] = replica.stamp(&eve(), "confmanlogins", &Value::Null, &lured).await;
     create(&api, &lured).await.expect("it names eve");
-    assert!(refusal(&lured).await.contains("has the id of an older one"));
+    assert!(denial_message(&lured).await.contains("has the id of an older one"));
 }

@@ -6,60 +6,60 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::WITHOUT_POLICIES;
 use confman_operator_testing::wait::{ensure, eventually};
-use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, review};
+use confman_operator_testing::world::{DIGEST, World, assert_denied, expect_denial, review_json};
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 
 const NAME: &str = "payments";
 
-fn stamp(object: &ConfigNamespace) -> Signed<GovernanceStatement> {
+fn governance_stamp(object: &ConfigNamespace) -> Signed<GovernanceStatement> {
     let annotations = object.metadata.annotations.as_ref().expect("it has annotations");
     serde_json::from_str(&annotations[GOVERNANCE_STAMP]).expect("a stamp")
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_declares_is_stamped_and_the_stamp_stays() {
+async fn namespace_creator_is_stamped_and_stamp_persists() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let made = api.must_get(NAME).await;
-    let first = stamp(&made);
+    let created = api.must_get(NAME).await;
+    let first = governance_stamp(&created);
     world
         .sign("confignamespaces", NAME, &first)
         .await
         .expect("it is signed");
     assert_eq!(first.statement.user.username, "platform");
     assert_eq!(first.statement.previous, None);
-    let mut bare = made.clone();
+    let mut bare = created.clone();
     bare.metadata.annotations = None;
     bare.spec.description = Some("only words".to_owned());
     let replaced = api
         .replace(NAME, &PostParams::default(), &bare)
         .await
         .expect("it can be replaced");
-    assert_eq!(stamp(&replaced), first);
+    assert_eq!(governance_stamp(&replaced), first);
     let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
     let patched = api.merge(NAME, &forged).await;
-    assert_eq!(stamp(&patched.expect("what is forged is not stored")), first);
+    assert_eq!(governance_stamp(&patched.expect("what is forged is not stored")), first);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_is_stamped_anew_and_follows_the_stamp_in_force() {
+async fn governance_change_gets_stamp_chained_to_applied_one() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.must_get(NAME).await);
-    let operator = world.operator::<ConfigNamespace>().await;
+    let first = governance_stamp(&api.must_get(NAME).await);
+    let operator = world.operator_api::<ConfigNamespace>().await;
     let signed = world
         .sign("confignamespaces", NAME, &first)
         .await
         .expect("it is signed");
-    let in_force =
+    let applied =
         json!({"status": {"governanceStamp": stamp_digest(&first), "signedGovernanceStamp": stamp_digest(&signed)}});
-    operator.merge_status(NAME, &in_force).await.expect("the operator may");
+    operator.merge_status(NAME, &applied).await.expect("the operator may");
     let change = json!({"spec": {"workflow": {"minApprovers": 2}}});
     let admin = world.api::<ConfigNamespace>("admin").await;
     let changed = admin.merge(NAME, &change).await.expect("admin may");
-    let second = stamp(&changed);
+    let second = governance_stamp(&changed);
     world
         .sign("confignamespaces", NAME, &second)
         .await
@@ -70,53 +70,53 @@ async fn a_change_is_stamped_anew_and_follows_the_stamp_in_force() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn annotating_again_leads_to_a_fresh_stamp_of_who_governs() {
+async fn again_annotation_restamps_for_governing_user() {
     let world = World::new().await;
     let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}});
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.must_get(NAME).await);
+    let first = governance_stamp(&api.must_get(NAME).await);
     let admin = world.api::<ConfigNamespace>("admin").await;
     let fresh = admin.merge(NAME, &again).await;
-    let fresh = stamp(&fresh.expect("admin may"));
+    let fresh = governance_stamp(&fresh.expect("admin may"));
     world
         .sign("confignamespaces", NAME, &fresh)
         .await
         .expect("it is signed");
     assert_eq!(fresh.statement.user.username, "admin");
     assert_eq!(fresh.statement.governance_digest, first.statement.governance_digest);
-    world.may_write_namespaces("dan").await;
+    world.grant_write_access("dan").await;
     let dan = world.api::<ConfigNamespace>("dan").await;
-    assert_refused(dan.merge(NAME, &again).await, "dan may not govern");
+    assert_denied(dan.merge(NAME, &again).await, "dan may not govern");
 }
 
 /// Stores the namespace with `annotation` as its stamp while admission is off, then waits until admission is on again.
-async fn stored_without_admission(annotation: &str) -> World {
+async fn store_without_admission(annotation: &str) -> World {
     let world = World::without_webhook().await;
     world.label(WITHOUT_POLICIES, json!("true")).await;
     world.create_cluster().await;
     let manifest = |name: &str| {
         let metadata = json!({"name": name, "annotations": {GOVERNANCE_STAMP: annotation}});
-        json!({"metadata": metadata, "spec": World::payments()}).to_string()
+        json!({"metadata": metadata, "spec": World::payments_spec()}).to_string()
     };
     // The API server sees a namespace's labels late. A dry run stores nothing if it comes too early.
-    let is_stamped = async |wanted: bool| {
-        let shown = world.post("platform", "confignamespaces", manifest("probe"), "dryRun=All");
-        let shown = shown.await.map_err(|error| error.to_string())?;
-        let found = &shown["metadata"]["annotations"][GOVERNANCE_STAMP];
-        ensure((found != annotation) == wanted, found.to_string())
+    let is_stamped = async |expected: bool| {
+        let dry_run = world.post("platform", "confignamespaces", manifest("probe"), "dryRun=All");
+        let dry_run = dry_run.await.map_err(|error| error.to_string())?;
+        let found = &dry_run["metadata"]["annotations"][GOVERNANCE_STAMP];
+        ensure((found != annotation) == expected, found.to_string())
     };
     eventually("the policies are off", async || is_stamped(false).await).await;
-    let made = world.post("platform", "confignamespaces", manifest(NAME), "").await;
-    made.expect("nothing checks it");
-    world.with_webhook().await;
+    let created = world.post("platform", "confignamespaces", manifest(NAME), "").await;
+    created.expect("nothing checks it");
+    world.enable_webhook().await;
     eventually("the webhook is called", async || is_stamped(true).await).await;
     world
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() {
+async fn unstamped_namespace_is_stamped_by_annotating_it() {
     for (stored, written) in [("mine", json!("again")), ("again", json!(null))] {
-        let world = stored_without_admission(stored).await;
+        let world = store_without_admission(stored).await;
         let api = world.api::<ConfigNamespace>("platform").await;
         let label = json!({"metadata": {"labels": {"team": "payments"}}});
         let labelled = api.merge(NAME, &label).await.expect("platform may");
@@ -126,7 +126,7 @@ async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() 
             "a label stamps nothing"
         );
         let patch = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: written}}});
-        let stamped = stamp(&api.merge(NAME, &patch).await.expect("platform may"));
+        let stamped = governance_stamp(&api.merge(NAME, &patch).await.expect("platform may"));
         world
             .sign("confignamespaces", NAME, &stamped)
             .await
@@ -136,16 +136,16 @@ async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stamp_for_a_cluster_that_is_gone_is_not_kept() {
+async fn stamp_for_deleted_cluster_is_replaced() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.must_get(NAME).await);
+    let first = governance_stamp(&api.must_get(NAME).await);
     let clusters = world.api::<ConfmanCluster>("admin").await;
     clusters.must_delete("demo").await;
     world.create_cluster().await;
-    let words = json!({"spec": {"description": "only words"}});
-    let written = api.merge(NAME, &words).await;
-    let second = stamp(&written.expect("platform may"));
+    let description = json!({"spec": {"description": "only words"}});
+    let written = api.merge(NAME, &description).await;
+    let second = governance_stamp(&written.expect("platform may"));
     assert_ne!(second.statement.cluster_id, first.statement.cluster_id);
     world
         .sign("confignamespaces", NAME, &second)
@@ -154,9 +154,9 @@ async fn a_stamp_for_a_cluster_that_is_gone_is_not_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_can_log_in_to_a_cluster_is_governed() {
+async fn cluster_auth_settings_require_govern_verb() {
     let world = World::new().await;
-    world.may_write_namespaces("dan").await;
+    world.grant_write_access("dan").await;
     let dan = world.api::<ConfmanCluster>("dan").await;
     for (change, reason) in [
         (
@@ -173,7 +173,7 @@ async fn who_can_log_in_to_a_cluster_is_governed() {
         ),
     ] {
         let patch = json!({"spec": change});
-        assert_refused(dan.merge("demo", &patch).await, reason);
+        assert_denied(dan.merge("demo", &patch).await, reason);
     }
     let image = json!({"spec": {"image": "localhost/confman-node:next"}});
     dan.merge("demo", &image).await.expect("that is not governance");
@@ -183,15 +183,17 @@ async fn who_can_log_in_to_a_cluster_is_governed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn governing_needs_its_verb() {
+async fn namespace_governance_fields_require_govern_verb() {
     let world = World::new().await;
-    let refused = world.create("ada", "confignamespaces", "adas", World::payments()).await;
-    assert_refused(refused, "ada");
-    world.may_write_namespaces("dan").await;
-    let mut spec = World::payments();
+    let result = world
+        .create("ada", "confignamespaces", "adas", World::payments_spec())
+        .await;
+    assert_denied(result, "ada");
+    world.grant_write_access("dan").await;
+    let mut spec = World::payments_spec();
     spec["path"] = json!("/teams/dans");
-    let refused = world.create("dan", "confignamespaces", "dans", spec).await;
-    assert_refused(refused, "dan may not govern config namespace dans");
+    let result = world.create("dan", "confignamespaces", "dans", spec).await;
+    assert_denied(result, "dan may not govern config namespace dans");
     let api = world.api::<ConfigNamespace>("dan").await;
     for change in [
         json!({"roles": {"admin": ["user:dan"]}}),
@@ -201,7 +203,7 @@ async fn governing_needs_its_verb() {
         json!({"webhooks": [{"name": "chat", "url": "https://chat.example.com", "secretRef": {"name": "chat"}}]}),
         json!({"projections": [{"configMapName": "payments", "format": "json"}]}),
     ] {
-        assert_refused(api.merge(NAME, &json!({"spec": change})).await, "dan may not govern");
+        assert_denied(api.merge(NAME, &json!({"spec": change})).await, "dan may not govern");
     }
     api.merge(NAME, &json!({"spec": {"displayName": "Payments"}}))
         .await
@@ -209,10 +211,10 @@ async fn governing_needs_its_verb() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dry_run_of_a_declaration_is_not_signed() {
+async fn dry_run_governance_stamp_is_not_signed() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.must_get(NAME).await);
+    let first = governance_stamp(&api.must_get(NAME).await);
     let change = Patch::Merge(json!({"spec": {"workflow": {"minApprovers": 2}}}));
     let params = PatchParams {
         dry_run: true,
@@ -220,10 +222,10 @@ async fn a_dry_run_of_a_declaration_is_not_signed() {
     };
     let shown = api.patch(NAME, &params, &change).await.expect("it is shown");
     world
-        .sign("confignamespaces", NAME, &stamp(&shown))
+        .sign("confignamespaces", NAME, &governance_stamp(&shown))
         .await
         .expect_err("nothing is signed");
-    assert_eq!(stamp(&api.must_get(NAME).await), first);
+    assert_eq!(governance_stamp(&api.must_get(NAME).await), first);
 }
 
 fn webhook(url: &str) -> serde_json::Value {
@@ -231,7 +233,7 @@ fn webhook(url: &str) -> serde_json::Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_declaration_is_refused_with_its_field() {
+async fn invalid_config_namespace_error_names_field() {
     let world = World::new().await;
     for (field, value, named) in [
         ("path", json!("teams"), "spec.path"),
@@ -283,44 +285,44 @@ async fn a_wrong_declaration_is_refused_with_its_field() {
             "spec.webhooks[0].url",
         ),
     ] {
-        let mut spec = World::payments();
+        let mut spec = World::payments_spec();
         spec[field] = value;
-        let message = refusal(world.create("platform", "confignamespaces", "wrong", spec).await);
+        let message = expect_denial(world.create("platform", "confignamespaces", "wrong", spec).await);
         assert!(message.contains(named), "{field}: {message}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_operator_says_how_things_stand() {
+async fn only_operator_writes_namespace_and_cluster_status() {
     let world = World::new().await;
-    world.may_write_namespaces("dan").await;
-    let lie = json!({"status": {"governanceStamp": format!("sha256:{}", "b".repeat(64))}});
+    world.grant_write_access("dan").await;
+    let forged_status = json!({"status": {"governanceStamp": format!("sha256:{}", "b".repeat(64))}});
     let api = world.api::<ConfigNamespace>("dan").await;
-    let refused = api.merge_status(NAME, &lie).await;
-    assert_refused(refused, "this status is written by the operator");
-    let lie = json!({"status": {"clusterId": "another"}});
+    let result = api.merge_status(NAME, &forged_status).await;
+    assert_denied(result, "this status is written by the operator");
+    let forged_status = json!({"status": {"clusterId": "another"}});
     let api = world.api::<ConfmanCluster>("dan").await;
-    let refused = api.merge_status("demo", &lie).await;
-    assert_refused(refused, "this status is written by the operator");
+    let result = api.merge_status("demo", &forged_status).await;
+    assert_denied(result, "this status is written by the operator");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_agrees_to_looser_governance_is_stamped() {
+async fn approval_of_namespace_loosening_is_stamped() {
     let world = World::new().await;
-    let operator = world.operator::<ConfigNamespace>().await;
-    let agree = async |user: &str, more: serde_json::Value| {
+    let operator = world.operator_api::<ConfigNamespace>().await;
+    let approve = async |user: &str, overrides: serde_json::Value| {
         let api = world.api::<ConfigNamespace>(user).await;
-        api.add_review(NAME, review(user, &more)).await
+        api.add_review(NAME, review_json(user, &overrides)).await
     };
-    assert_refused(
-        agree("admin", json!({})).await,
+    assert_denied(
+        approve("admin", json!({})).await,
         "no governance change is pending review",
     );
-    let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
+    let pending = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "fewer approvers"}}});
-    let told = operator.merge_status(NAME, &waits).await;
-    told.expect("the operator may");
-    for (user, more, said) in [
+    let result = operator.merge_status(NAME, &pending).await;
+    result.expect("the operator may");
+    for (user, overrides, expected) in [
         ("platform", json!({}), "nobody reviews their own request"),
         ("admin", json!({"reviewer": "platform"}), "only in your own name, admin"),
         (
@@ -335,30 +337,30 @@ async fn who_agrees_to_looser_governance_is_stamped() {
             "comment: it has 3000 bytes, the limit is 2048",
         ),
     ] {
-        assert_refused(agree(user, more).await, said);
+        assert_denied(approve(user, overrides).await, expected);
     }
-    world.may_write_namespaces("dan").await;
-    assert_refused(agree("dan", json!({})).await, "dan may not govern");
-    let agreed = agree("admin", json!({})).await.expect("admin governs too");
-    let review = &agreed.status.expect("a status").reviews[0];
+    world.grant_write_access("dan").await;
+    assert_denied(approve("dan", json!({})).await, "dan may not govern");
+    let approved = approve("admin", json!({})).await.expect("admin governs too");
+    let review = &approved.status.expect("a status").reviews[0];
     let stamp = review.stamp.as_ref().expect("it is stamped");
     let signed = confman_operator::translate::signed_review(review, stamp).expect("a statement");
     world
         .sign("confignamespaces", NAME, &signed)
         .await
         .expect("it is signed");
-    assert_eq!(signed.statement.object_uid, agreed.metadata.uid.expect("a uid"));
+    assert_eq!(signed.statement.object_uid, approved.metadata.uid.expect("a uid"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_of_rollout_stages_is_stamped_anew_although_the_digest_stays() {
+async fn rollout_stage_change_restamps_despite_equal_digest() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
     let stage = json!({"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]});
     let write = async |format: &str, rollout| {
         let projection = json!({"configMapName": "shop", "format": format, "rollout": rollout});
         let written = api.merge(NAME, &json!({"spec": {"projections": [projection]}})).await;
-        stamp(&written.expect("it is admitted"))
+        governance_stamp(&written.expect("it is admitted"))
     };
     let staged = write("keys", json!({"stages": [stage]})).await;
     assert_eq!(write("json", json!({"stages": [stage]})).await, staged);

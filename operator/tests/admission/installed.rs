@@ -6,9 +6,9 @@ use std::time::Duration;
 use confman_crds::PublishRequest;
 use confman_operator::check::check;
 use confman_operator_testing::api::{ApiExt as _, json_patch};
-use confman_operator_testing::service::{account, webhooks};
+use confman_operator_testing::service::{service_account_config, webhooks};
 use confman_operator_testing::wait::{ensure, eventually};
-use confman_operator_testing::world::{World, refusal};
+use confman_operator_testing::world::{World, expect_denial};
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
@@ -18,11 +18,11 @@ use serde::Deserialize as _;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn replicas_share_one_key_that_nobody_else_reads() {
+async fn stamp_key_is_shared_and_private_to_admission() {
     let world = World::empty().await;
     world.stamp_key().await;
     let secrets = async |account_name: &str| {
-        let client = Client::try_from(account(account_name).await).expect("a client can be built");
+        let client = Client::try_from(service_account_config(account_name).await).expect("a client can be built");
         Api::<Secret>::namespaced(client, "confman-system")
     };
     let read = secrets("confman-admission").await.get("confman-stamp-keys").await;
@@ -32,17 +32,17 @@ async fn replicas_share_one_key_that_nobody_else_reads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_webhook_that_is_installed_again_is_soon_trusted() {
+async fn reinstalled_webhook_receives_ca_bundle() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
     // One more, which sees nothing: the other tests need theirs.
-    let mut again = webhooks(&client).await.remove(0);
-    again.client_config.ca_bundle = None;
-    "again.confman.io".clone_into(&mut again.name);
-    for rule in again.rules.iter_mut().flatten() {
+    let mut extra = webhooks(&client).await.remove(0);
+    extra.client_config.ca_bundle = None;
+    "again.confman.io".clone_into(&mut extra.name);
+    for rule in extra.rules.iter_mut().flatten() {
         rule.resources = Some(vec!["nothing".to_owned()]);
     }
-    let add = json_patch(json!([{"op": "add", "path": "/webhooks/-", "value": again}]));
+    let add = json_patch(json!([{"op": "add", "path": "/webhooks/-", "value": extra}]));
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let added = api.patch("confman-admission", &PatchParams::default(), &add).await;
     added.expect("it can be added");
@@ -57,7 +57,7 @@ async fn a_webhook_that_is_installed_again_is_soon_trusted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_admission_writes_the_public_keys() {
+async fn only_admission_writes_public_stamp_keys() {
     let world = World::empty().await;
     world.stamp_key().await;
     let api = Api::<ConfigMap>::namespaced(
@@ -73,7 +73,7 @@ async fn only_admission_writes_the_public_keys() {
             &ListParams::default().fields("metadata.name=confman-stamp-keys"),
         )
         .await;
-    for message in [refusal(patched), refusal(one), refusal(all)] {
+    for message in [expect_denial(patched), expect_denial(one), expect_denial(all)] {
         assert!(message.contains("written by admission only"), "{message}");
     }
     let other = json!({"metadata": {"name": "another"}});
@@ -84,7 +84,7 @@ async fn only_admission_writes_the_public_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_check_tells_what_works_and_what_does_not() {
+async fn installation_check_reports_each_component() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
     let [admission, policies, operator] = Box::pin(check(&client, "confman-system", Duration::from_secs(5))).await;
@@ -97,11 +97,11 @@ async fn a_check_tells_what_works_and_what_does_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
+async fn crds_are_structural_and_served() {
     World::empty().await;
     let api = Api::<CustomResourceDefinition>::all(confman_operator_testing::kubernetes::client("admin").await);
-    for definition in confman_crds::manifest::crds().expect("the definitions can be made") {
-        let found = api.get(&definition.name_any()).await.expect("it is installed");
+    for crd in confman_crds::manifest::crds().expect("the definitions can be made") {
+        let found = api.get(&crd.name_any()).await.expect("it is installed");
         let conditions = found.status.and_then(|status| status.conditions).unwrap_or_default();
         let structural = conditions
             .iter()
@@ -116,17 +116,17 @@ async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn samples_are_taken_in_the_order_of_their_names() {
+async fn samples_apply_in_file_name_order() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/samples");
-    let mut files: Vec<_> = std::fs::read_dir(&folder)
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/samples");
+    let mut files: Vec<_> = std::fs::read_dir(&directory)
         .expect("the samples are there")
         .map(|entry| entry.expect("a file").path())
         .filter(|path| path.is_file())
         .collect();
     files.sort();
-    files.push(folder.join("values/payments.yaml"));
+    files.push(directory.join("values/payments.yaml"));
     for file in files {
         let text = std::fs::read_to_string(&file).expect("a sample can be read");
         for document in serde_yaml::Deserializer::from_str(&text) {
@@ -147,7 +147,7 @@ async fn samples_are_taken_in_the_order_of_their_names() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_request_in_the_documentation_is_admitted() {
+async fn documented_publish_requests_are_admitted() {
     let world = World::new().await;
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/publishing.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
@@ -160,7 +160,7 @@ async fn each_request_in_the_documentation_is_admitted() {
     for example in examples {
         let object: PublishRequest = serde_yaml::from_str(example).expect("a request");
         let spec = json!(object.spec);
-        let made = world.create("ada", "publishrequests", &object.name_any(), spec).await;
-        made.unwrap_or_else(|error| unreachable!("{error}:\n{example}"));
+        let created = world.create("ada", "publishrequests", &object.name_any(), spec).await;
+        created.unwrap_or_else(|error| unreachable!("{error}:\n{example}"));
     }
 }

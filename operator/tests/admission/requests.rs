@@ -4,51 +4,53 @@ use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;
 use confman_operator::translate;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::world::{World, assert_refused, refusal, spec};
+use confman_operator_testing::world::{World, assert_denied, expect_denial, valid_request_spec};
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn admission_writes_who_asks_and_signs_it() {
+async fn requester_is_stamped_and_signed() {
     let world = World::new().await;
-    let made = world.ask("ada", "first").await;
-    let by = made.spec.requested_by.as_ref().expect("it is stamped");
+    let created = world.submit("ada", "first").await;
+    let by = created.spec.requested_by.as_ref().expect("it is stamped");
     assert_eq!(by.username, "ada");
     let stamp = translate::requester_stamp(by, &world.namespace, "first").expect("a stamp");
     world
         .sign("publishrequests", "first", &stamp)
         .await
         .expect("it is signed");
-    let expected = spec_digest(&translate::request_spec(&made.spec).expect("a valid spec"));
+    let expected = spec_digest(&translate::request_spec(&created.spec).expect("a valid spec"));
     assert_eq!(stamp.statement.spec_digest, expected);
-    let status = made.status.expect("the definition gives one");
+    let status = created.status.expect("the definition gives one");
     assert!(status.reviews.is_empty() && status.digest.is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_asks_in_another_name_or_with_a_stamp_of_their_own() {
+async fn forged_requester_or_stamp_is_denied() {
     let world = World::new().await;
-    let mut forged = spec();
+    let mut forged = valid_request_spec();
     forged["requestedBy"] = json!({"username": "bob"});
-    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
-    assert_refused(refused, "spec.requestedBy: it names bob, but you are ada");
+    let result = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_denied(result, "spec.requestedBy: it names bob, but you are ada");
     forged["requestedBy"] = json!({"username": "ada", "signature": "AAAA"});
-    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
-    assert_refused(refused, "stamps are written by admission only");
+    let result = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_denied(result, "stamps are written by admission only");
     forged["requestedBy"] = json!({"username": "ada"});
-    let made = world.create("ada", "publishrequests", "named", forged).await;
+    let created = world.create("ada", "publishrequests", "named", forged).await;
     assert_ne!(
-        made.expect("an honest name is filled up")["spec"]["requestedBy"]["signature"],
+        created.expect("an honest name is filled up")["spec"]["requestedBy"]["signature"],
         ""
     );
-    let refused = world.create("mallory", "publishrequests", "no-right", spec()).await;
-    assert_refused(refused, "mallory");
+    let result = world
+        .create("mallory", "publishrequests", "no-right", valid_request_spec())
+        .await;
+    assert_denied(result, "mallory");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dry_run_is_not_signed() {
+async fn dry_run_request_is_not_signed() {
     let world = World::new().await;
-    let text = json!({"metadata": {"name": "dry"}, "spec": spec()}).to_string();
+    let text = json!({"metadata": {"name": "dry"}, "spec": valid_request_spec()}).to_string();
     let shown = world
         .post("ada", "publishrequests", text, "dryRun=All")
         .await
@@ -64,24 +66,24 @@ async fn a_dry_run_is_not_signed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_can_be_tried_before_anything_of_it_is_there() {
+async fn dry_run_allows_missing_referenced_objects() {
     let world = World::empty().await;
-    let namespace = json!({"metadata": {"name": "new"}, "spec": World::payments()}).to_string();
-    let mut wanted = spec();
-    wanted["namespaceRef"]["name"] = json!("new");
-    let request = json!({"metadata": {"name": "first"}, "spec": wanted}).to_string();
-    for (person, plural, text) in [
+    let namespace = json!({"metadata": {"name": "new"}, "spec": World::payments_spec()}).to_string();
+    let mut new_spec = valid_request_spec();
+    new_spec["namespaceRef"]["name"] = json!("new");
+    let request = json!({"metadata": {"name": "first"}, "spec": new_spec}).to_string();
+    for (user, plural, text) in [
         ("platform", "confignamespaces", namespace),
         ("ada", "publishrequests", request),
     ] {
-        let tried = world.post(person, plural, text.clone(), "dryRun=All").await;
+        let tried = world.post(user, plural, text.clone(), "dryRun=All").await;
         tried.expect("what it names may come with it");
-        assert_refused(world.post(person, plural, text, "").await, "create it first");
+        assert_denied(world.post(user, plural, text, "").await, "create it first");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deep_value_is_refused_and_harms_nobody() {
+async fn deeply_nested_value_is_denied_and_listing_works() {
     let world = World::new().await;
     let object = |name: &str, open: &str, close: &str, levels: usize| {
         format!(
@@ -92,21 +94,21 @@ async fn a_deep_value_is_refused_and_harms_nobody() {
     };
     for (open, close) in [("[", "]"), (r#"{"a":"#, "}")] {
         let deep = object("deep", open, close, 200);
-        let refused = world.post("ada", "publishrequests", deep, "").await;
-        assert_refused(refused, "spec.value: it is nested 200 levels deep, the limit is 32");
+        let result = world.post("ada", "publishrequests", deep, "").await;
+        assert_denied(result, "spec.value: it is nested 200 levels deep, the limit is 32");
         let deepest = object("deepest", open, close, 10_000);
-        refusal(world.post("ada", "publishrequests", deepest, "").await);
+        expect_denial(world.post("ada", "publishrequests", deepest, "").await);
         let allowed = object(if open == "[" { "lists" } else { "maps" }, open, close, 32);
         world
             .post("ada", "publishrequests", allowed, "")
             .await
             .expect("32 levels are allowed");
     }
-    let mut text = spec();
+    let mut text = valid_request_spec();
     text.as_object_mut().expect("fields").remove("text");
     text["json"] = json!("[".repeat(10_000));
-    let refused = world.create("ada", "publishrequests", "deep-text", text).await;
-    assert_refused(refused, "spec.json: it is nested 10000 levels deep");
+    let result = world.create("ada", "publishrequests", "deep-text", text).await;
+    assert_denied(result, "spec.json: it is nested 10000 levels deep");
     let listed = world
         .api::<PublishRequest>("admin")
         .await
@@ -116,10 +118,10 @@ async fn a_deep_value_is_refused_and_harms_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_too_large_is_refused_with_the_limit() {
+async fn oversized_value_is_denied_with_limit() {
     let world = World::new().await;
-    let of = |form: &str, value: Value| {
-        let mut spec = spec();
+    let spec_with = |form: &str, value: Value| {
+        let mut spec = valid_request_spec();
         spec.as_object_mut().expect("fields").remove("text");
         spec[form] = value;
         spec
@@ -130,28 +132,32 @@ async fn what_is_too_large_is_refused_with_the_limit() {
         ("value", json!(large)),
         ("json", json!(format!("\"{large}\""))),
     ] {
-        let message = refusal(world.create("ada", "publishrequests", "large", of(form, value)).await);
+        let message = expect_denial(
+            world
+                .create("ada", "publishrequests", "large", spec_with(form, value))
+                .await,
+        );
         assert!(
             message.contains(&format!("spec.{form}: ")) && message.contains("the limit is 131072"),
             "{message}"
         );
     }
-    let most = of("text", json!("x".repeat(131_070)));
+    let largest = spec_with("text", json!("x".repeat(131_070)));
     world
-        .create("ada", "publishrequests", "most", most)
+        .create("ada", "publishrequests", "most", largest)
         .await
         .expect("the most that is allowed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_number_that_the_api_server_may_have_rounded_is_warned_about() {
+async fn possibly_rounded_number_produces_warning() {
     let world = World::new().await;
     let warned = async |name: &str, form: &str, value: &str| {
         let body = format!(
             r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"{name}"}},
             "spec":{{"namespaceRef":{{"name":"payments"}},"key":"k","operation":"Put","{form}":{value}}}}}"#
         );
-        world.warnings("ada", "publishrequests", body).await
+        world.create_with_warnings("ada", "publishrequests", body).await
     };
     let warning = warned("rounded", "value", r#"{"id": 18446744073709551617}"#).await;
     assert!(
@@ -163,7 +169,7 @@ async fn a_number_that_the_api_server_may_have_rounded_is_warned_about() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_field_is_named() {
+async fn invalid_request_error_names_field() {
     let world = World::new().await;
     let cases = [
         (json!({"key": "no/key"}), "spec.key"),
@@ -199,30 +205,30 @@ async fn a_wrong_field_is_named() {
         ),
     ];
     for (change, named) in cases {
-        let mut wrong = spec();
+        let mut wrong = valid_request_spec();
         for (field, value) in change.as_object().expect("fields") {
             wrong[field] = value.clone();
         }
-        let message = refusal(world.create("ada", "publishrequests", "wrong", wrong).await);
+        let message = expect_denial(world.create("ada", "publishrequests", "wrong", wrong).await);
         assert!(message.contains(named), "{change}: {message}");
     }
-    let generated = json!({"metadata": {"generateName": "some-"}, "spec": spec()}).to_string();
-    let refused = world.post("ada", "publishrequests", generated, "").await;
-    assert_refused(refused, "metadata.generateName");
+    let generated = json!({"metadata": {"generateName": "some-"}, "spec": valid_request_spec()}).to_string();
+    let result = world.post("ada", "publishrequests", generated, "").await;
+    assert_denied(result, "metadata.generateName");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_cannot_be_edited_but_applied_again() {
+async fn request_spec_is_immutable_but_can_be_reapplied() {
     let world = World::new().await;
-    let made = world.ask("ada", "kept").await;
+    let created = world.submit("ada", "kept").await;
     let api = world.api::<PublishRequest>("ada").await;
     let edit = json!({"spec": {"text": "evil"}});
-    assert_refused(api.merge("kept", &edit).await, "spec is immutable");
+    assert_denied(api.merge("kept", &edit).await, "spec is immutable");
     let steal = json!({"spec": {"requestedBy": {"username": "cleo"}}});
-    refusal(api.merge("kept", &steal).await);
+    expect_denial(api.merge("kept", &steal).await);
     let again = Patch::Apply(json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
-        "metadata": {"name": "kept"}, "spec": spec()}));
+        "metadata": {"name": "kept"}, "spec": valid_request_spec()}));
     let api = world.api::<PublishRequest>("cleo").await;
     let applied = api.patch("kept", &PatchParams::apply("gitops").force(), &again).await;
-    assert_eq!(applied.expect("the manifest has not changed").spec, made.spec);
+    assert_eq!(applied.expect("the manifest has not changed").spec, created.spec);
 }

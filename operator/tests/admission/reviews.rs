@@ -4,12 +4,12 @@ use confman_crds::PublishRequest;
 use confman_operator::translate;
 use confman_operator_testing::api::{ApiExt as _, json_patch};
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal};
+use confman_operator_testing::world::{DIGEST, World, assert_denied, expect_denial};
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::PatchParams;
 use serde_json::json;
 
-fn stamps(object: &PublishRequest) -> Vec<&str> {
+fn stamped_reviewers(object: &PublishRequest) -> Vec<&str> {
     let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());
     let stamps = reviews
         .unwrap_or_default()
@@ -21,16 +21,16 @@ fn stamps(object: &PublishRequest) -> Vec<&str> {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_review_is_stamped_with_its_author() {
     let world = World::new().await;
-    world.accepted("good").await;
+    world.create_accepted_request("good").await;
     world
-        .review("bob", "good", json!({"comment": "fine"}))
+        .add_review("bob", "good", json!({"comment": "fine"}))
         .await
         .expect("bob may");
     let object = world
-        .review("cleo", "good", json!({"decision": "Reject"}))
+        .add_review("cleo", "good", json!({"decision": "Reject"}))
         .await
         .expect("cleo may");
-    assert_eq!(stamps(&object), ["bob", "cleo"]);
+    assert_eq!(stamped_reviewers(&object), ["bob", "cleo"]);
     for review in &object.status.as_ref().expect("a status").reviews {
         let stamp = review.stamp.as_ref().expect("a stamp");
         let signed = translate::signed_review(review, stamp).expect("a stamp");
@@ -44,74 +44,76 @@ async fn each_review_is_stamped_with_its_author() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_approves_their_own_request() {
+async fn self_review_is_denied() {
     let world = World::new().await;
-    world.accepted("own").await;
-    let refused = world.review("ada", "own", json!({})).await;
-    assert_refused(refused, "nobody reviews their own request");
-    let refused = world.review("ada", "own", json!({"decision": "Reject"})).await;
-    assert_refused(refused, "nobody reviews their own request");
+    world.create_accepted_request("own").await;
+    let result = world.add_review("ada", "own", json!({})).await;
+    assert_denied(result, "nobody reviews their own request");
+    let result = world.add_review("ada", "own", json!({"decision": "Reject"})).await;
+    assert_denied(result, "nobody reviews their own request");
     let whole = json!([{"op": "replace", "path": "/status", "value": {"state": "PendingReview", "digest": DIGEST,
         "reviews": [{"reviewer": "ada", "decision": "Approve", "reviewedDigest": DIGEST}]}}]);
-    refusal(world.patch("ada", "own", whole).await);
+    expect_denial(world.patch_status("ada", "own", whole).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_reviews_in_another_name_or_with_a_stamp_of_their_own() {
+async fn forged_reviewer_or_stamp_is_denied() {
     let world = World::new().await;
-    world.accepted("forged").await;
-    let refused = world.review("ada", "forged", json!({"reviewer": "bob"})).await;
-    assert_refused(refused, "you can review only in your own name, ada");
-    let refused = world.review("admin", "forged", json!({"reviewer": "bob"})).await;
-    assert_refused(refused, "you can review only in your own name, admin");
-    world.review("bob", "forged", json!({})).await.expect("bob may");
+    world.create_accepted_request("forged").await;
+    let result = world.add_review("ada", "forged", json!({"reviewer": "bob"})).await;
+    assert_denied(result, "you can review only in your own name, ada");
+    let result = world.add_review("admin", "forged", json!({"reviewer": "bob"})).await;
+    assert_denied(result, "you can review only in your own name, admin");
+    world.add_review("bob", "forged", json!({})).await.expect("bob may");
     let object = world.api::<PublishRequest>("admin").await.must_get("forged").await;
     let mut stamp = object.status.expect("a status").reviews[0]
         .stamp
         .clone()
         .expect("a stamp");
     stamp.username = "cleo".to_owned();
-    let refused = world.review("cleo", "forged", json!({"stamp": stamp})).await;
-    assert_refused(refused, "stamps are written by admission only");
+    let result = world.add_review("cleo", "forged", json!({"stamp": stamp})).await;
+    assert_denied(result, "stamps are written by admission only");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_review_needs_the_verb_approve() {
+async fn review_requires_approve_verb() {
     let world = World::new().await;
-    world.accepted("right").await;
-    let refused = world.review("dan", "right", json!({})).await;
-    assert_refused(
-        refused,
+    world.create_accepted_request("right").await;
+    let result = world.add_review("dan", "right", json!({})).await;
+    assert_denied(
+        result,
         "dan may not approve for config namespace payments: the verb `approve`",
     );
-    assert_refused(world.review("mallory", "right", json!({})).await, "mallory");
+    assert_denied(world.add_review("mallory", "right", json!({})).await, "mallory");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_review_is_of_what_the_cluster_accepted() {
+async fn review_requires_accepted_request_and_valid_fields() {
     let world = World::new().await;
-    world.ask("ada", "early").await;
-    let refused = world.review("bob", "early", json!({})).await;
-    assert_refused(refused, "has not accepted this request yet; try again");
-    world.accepted("other").await;
+    world.submit("ada", "early").await;
+    let result = world.add_review("bob", "early", json!({})).await;
+    assert_denied(result, "has not accepted this request yet; try again");
+    world.create_accepted_request("other").await;
     let other = format!("sha256:{}", "b".repeat(64));
-    let refused = world.review("bob", "other", json!({"reviewedDigest": other})).await;
-    assert_refused(refused, "reviewedDigest");
-    let refused = world.review("bob", "other", json!({"decision": "Perhaps"})).await;
-    assert_refused(refused, "Approve, Reject, Publish or Withdraw");
-    let refused = world.review("bob", "other", json!({"comment": "x".repeat(2049)})).await;
-    assert_refused(refused, "comment: it has 2049 bytes, the limit is 2048");
-    world.say("other", json!({"state": "Published"})).await;
-    let refused = world.review("bob", "other", json!({})).await;
-    assert_refused(refused, "is Published; it can no longer be reviewed");
+    let result = world.add_review("bob", "other", json!({"reviewedDigest": other})).await;
+    assert_denied(result, "reviewedDigest");
+    let result = world.add_review("bob", "other", json!({"decision": "Perhaps"})).await;
+    assert_denied(result, "Approve, Reject, Publish or Withdraw");
+    let result = world
+        .add_review("bob", "other", json!({"comment": "x".repeat(2049)}))
+        .await;
+    assert_denied(result, "comment: it has 2049 bytes, the limit is 2048");
+    world.set_status("other", json!({"state": "Published"})).await;
+    let result = world.add_review("bob", "other", json!({})).await;
+    assert_denied(result, "is Published; it can no longer be reviewed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviews_stay() {
+async fn reviews_cannot_be_removed_or_altered_by_others() {
     let world = World::new().await;
-    world.accepted("stay").await;
+    world.create_accepted_request("stay").await;
     let before = world
-        .review("bob", "stay", json!({"decision": "Reject"}))
+        .add_review("bob", "stay", json!({"decision": "Reject"}))
         .await
         .expect("bob may");
     for wipe in [
@@ -125,13 +127,13 @@ async fn reviews_stay() {
         json!([{"op": "replace", "path": "/status/reviews/0/stamp/time", "value": "2026-01-01T00:00:00Z"}]),
     ] {
         for user in ["ada", "cleo", "admin"] {
-            refusal(world.patch(user, "stay", wipe.clone()).await);
+            expect_denial(world.patch_status(user, "stay", wipe.clone()).await);
         }
     }
     for wipe in [json!({"status": null}), json!({"status": {"reviews": null}})] {
         for user in ["ada", "cleo", "admin"] {
             let api = world.api::<PublishRequest>(user).await;
-            assert_refused(api.merge_status("stay", &wipe).await, "removed");
+            assert_denied(api.merge_status("stay", &wipe).await, "removed");
         }
     }
     let after = world.api::<PublishRequest>("admin").await.must_get("stay").await;
@@ -139,13 +141,16 @@ async fn reviews_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_can_be_turned_into_a_rejection_by_its_author() {
+async fn author_can_change_approval_to_rejection() {
     let world = World::new().await;
-    world.accepted("turned").await;
-    world.review("bob", "turned", json!({})).await.expect("bob may");
+    world.create_accepted_request("turned").await;
+    world.add_review("bob", "turned", json!({})).await.expect("bob may");
     let turn = json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": "Reject"}]);
-    refusal(world.patch("cleo", "turned", turn.clone()).await);
-    let object = world.patch("bob", "turned", turn).await.expect("bob has thought again");
+    expect_denial(world.patch_status("cleo", "turned", turn.clone()).await);
+    let object = world
+        .patch_status("bob", "turned", turn)
+        .await
+        .expect("bob has thought again");
     let review = &object.status.as_ref().expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("a stamp");
     world
@@ -155,40 +160,51 @@ async fn an_approval_can_be_turned_into_a_rejection_by_its_author() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_requester_withdraws() {
+async fn only_requester_can_withdraw() {
     let world = World::new().await;
-    world.accepted("withdrawn").await;
-    let refused = world.review("bob", "withdrawn", json!({"decision": "Withdraw"})).await;
-    assert_refused(refused, "only the requester withdraws");
-    let object = world.review("ada", "withdrawn", json!({"decision": "Withdraw"})).await;
-    assert_eq!(stamps(&object.expect("ada may")), ["ada"]);
+    world.create_accepted_request("withdrawn").await;
+    let result = world
+        .add_review("bob", "withdrawn", json!({"decision": "Withdraw"}))
+        .await;
+    assert_denied(result, "only the requester withdraws");
+    let object = world
+        .add_review("ada", "withdrawn", json!({"decision": "Withdraw"}))
+        .await;
+    assert_eq!(stamped_reviewers(&object.expect("ada may")), ["ada"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_published_request_takes_an_undo_within_its_window_and_nothing_else() {
+async fn published_request_accepts_only_undo_within_window() {
     let world = World::new().await;
     let undo = || json!({"decision": "Undo"});
-    world.accepted("undo").await;
-    world.review("bob", "undo", json!({})).await.expect("bob may");
-    assert_refused(world.review("cleo", "undo", undo()).await, "only a published one");
-    world.say("undo", json!({"state": "Published"})).await;
-    assert_refused(world.review("cleo", "undo", undo()).await, "has no undo window");
-    world.say("undo", json!({"undoUntil": "2020-01-01T00:00:00Z"})).await;
-    assert_refused(world.review("cleo", "undo", undo()).await, "window ended");
-
-    world.say("undo", json!({"undoUntil": "2999-01-01T00:00:00Z"})).await;
-    assert_refused(world.review("dan", "undo", undo()).await, "dan may not approve");
-    assert_refused(world.review("cleo", "undo", json!({})).await, "no longer be reviewed");
-    let turn = |decision: &str| json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": decision}]);
-    refusal(world.patch("cleo", "undo", turn("Undo")).await);
+    world.create_accepted_request("undo").await;
+    world.add_review("bob", "undo", json!({})).await.expect("bob may");
+    assert_denied(world.add_review("cleo", "undo", undo()).await, "only a published one");
+    world.set_status("undo", json!({"state": "Published"})).await;
+    assert_denied(world.add_review("cleo", "undo", undo()).await, "has no undo window");
     world
-        .patch("bob", "undo", turn("Undo"))
+        .set_status("undo", json!({"undoUntil": "2020-01-01T00:00:00Z"}))
+        .await;
+    assert_denied(world.add_review("cleo", "undo", undo()).await, "window ended");
+
+    world
+        .set_status("undo", json!({"undoUntil": "2999-01-01T00:00:00Z"}))
+        .await;
+    assert_denied(world.add_review("dan", "undo", undo()).await, "dan may not approve");
+    assert_denied(
+        world.add_review("cleo", "undo", json!({})).await,
+        "no longer be reviewed",
+    );
+    let turn = |decision: &str| json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": decision}]);
+    expect_denial(world.patch_status("cleo", "undo", turn("Undo")).await);
+    world
+        .patch_status("bob", "undo", turn("Undo"))
         .await
         .expect("its approver may");
-    refusal(world.patch("bob", "undo", turn("Approve")).await);
-    assert_refused(
+    expect_denial(world.patch_status("bob", "undo", turn("Approve")).await);
+    assert_denied(
         world
-            .patch("bob", "undo", json!([{"op": "remove", "path": "/status/reviews/0"}]))
+            .patch_status("bob", "undo", json!([{"op": "remove", "path": "/status/reviews/0"}]))
             .await,
         "removed",
     );
@@ -199,25 +215,28 @@ async fn a_published_request_takes_an_undo_within_its_window_and_nothing_else() 
         .must_delete("confman-reviewer")
         .await;
     eventually("the binding is gone", async || {
-        let refused = world
-            .patch(
+        let result = world
+            .patch_status(
                 "bob",
                 "undo",
                 json!([{"op": "remove", "path": "/status/reviews/0/stamp"}]),
             )
             .await;
-        refused.map_or(Ok(()), |_| Err("the binding still holds"))
+        result.map_or(Ok(()), |_| Err("the binding still holds"))
     })
     .await;
-    let object = world.review("ada", "undo", undo()).await.expect("its requester may");
-    assert_eq!(stamps(&object), ["bob", "ada"]);
+    let object = world
+        .add_review("ada", "undo", undo())
+        .await
+        .expect("its requester may");
+    assert_eq!(stamped_reviewers(&object), ["bob", "ada"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviewers_write_reviews_and_nothing_else() {
+async fn reviewers_cannot_write_other_status_fields() {
     let world = World::new().await;
-    world.accepted("fields").await;
-    for lie in [
+    world.create_accepted_request("fields").await;
+    for forged_status in [
         json!({"state": "Published"}),
         json!({"digest": format!("sha256:{}", "b".repeat(64))}),
         json!({"countedApprovals": 5}),
@@ -227,17 +246,20 @@ async fn reviewers_write_reviews_and_nothing_else() {
     ] {
         for user in ["ada", "bob"] {
             let api = world.api::<PublishRequest>(user).await;
-            let patch = json!({"status": lie});
-            let message = refusal(api.merge_status("fields", &patch).await);
-            assert!(message.contains("are written by the operator"), "{lie}: {message}");
+            let patch = json!({"status": forged_status});
+            let message = expect_denial(api.merge_status("fields", &patch).await);
+            assert!(
+                message.contains("are written by the operator"),
+                "{forged_status}: {message}"
+            );
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dry_run_of_a_review_is_not_signed() {
+async fn dry_run_review_is_not_signed() {
     let world = World::new().await;
-    world.accepted("dry").await;
+    world.create_accepted_request("dry").await;
     let api = world.api::<PublishRequest>("bob").await;
     let review = json!({"reviewer": "bob", "decision": "Approve", "reviewedDigest": DIGEST});
     let patch = json_patch(json!([{"op": "add", "path": "/status/reviews/-", "value": review}]));

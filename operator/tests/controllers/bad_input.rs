@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::world::{CLUSTER, World, request_spec};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_without_its_secrets_says_which() {
+async fn cluster_reports_missing_keys_and_secrets() {
     let mut world = World::empty(1).await;
     world.restart_operator_as("one").await;
     world
@@ -42,8 +42,8 @@ async fn a_cluster_without_its_secrets_says_which() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_operator_that_is_not_let_in_says_how_and_goes_on_when_it_is() {
-    let mut world = World::closed(1).await;
+async fn missing_operator_rbac_is_reported_then_recovers() {
+    let mut world = World::without_host_role(1).await;
     world.write_keys().await;
     world.restart_operator_as("one").await;
     world.create_cluster(json!({})).await;
@@ -53,13 +53,13 @@ async fn an_operator_that_is_not_let_in_says_how_and_goes_on_when_it_is() {
         world.namespace
     );
     assert_condition(&stalled, "Forbidden", &command);
-    crate::rights::let_in(&world.client, &world.namespace).await;
+    crate::rbac::grant_host_role(&world.client, &world.namespace).await;
     world.start_nodes().await;
     world.wait_cluster("Ready", "True").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_somebody_else_made_under_a_name_of_the_cluster_is_left_alone() {
+async fn foreign_object_with_same_name_is_untouched() {
     let mut world = World::empty(1).await;
     world.write_keys().await;
     let service = json!({"metadata": {"name": CLUSTER, "labels": {"whose": "somebody-elses"}},
@@ -79,7 +79,7 @@ async fn what_somebody_else_made_under_a_name_of_the_cluster_is_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_of_a_missing_cluster_or_without_a_stamp_says_so() {
+async fn namespace_reports_missing_cluster_or_stamp() {
     let world = World::serving(1).await;
     let stamped = world.create_namespace("stamped", "/teams/stamped", "mallory").await;
     let mut bare = ConfigNamespace::new("bare", stamped.spec.clone());
@@ -110,10 +110,10 @@ async fn a_namespace_of_a_missing_cluster_or_without_a_stamp_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_only_the_cluster_can_refuse_is_said_with_the_field() {
+async fn namespace_rejected_by_nodes_reports_field() {
     let world = World::serving(1).await;
     let remote = r#"{"$ref": "https://example.org/schema.json"}"#;
-    for (name, path, more, reason, said) in [
+    for (name, path, overrides, reason, expected) in [
         ("taken", "/teams/payments", json!({}), "PathClaimed", "payments"),
         (
             "remote",
@@ -151,16 +151,20 @@ async fn what_only_the_cluster_can_refuse_is_said_with_the_field() {
             "rollback",
         ),
     ] {
-        world.create_namespace_with(name, path, "platform", more).await;
+        world.create_namespace_with(name, path, "platform", overrides).await;
         let status = world.wait_namespace(name, "Stalled").await.status.unwrap_or_default();
-        let told = |found: &Condition| found.reason == reason && found.message.contains(said);
-        assert!(status.conditions.iter().any(told), "{name}: {:?}", status.conditions);
+        let is_expected = |found: &Condition| found.reason == reason && found.message.contains(expected);
+        assert!(
+            status.conditions.iter().any(is_expected),
+            "{name}: {:?}",
+            status.conditions
+        );
         assert_eq!(status.revision, None, "nothing is half done");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_path_that_names_a_key_is_no_config_namespace() {
+async fn namespace_path_colliding_with_key_is_rejected() {
     let world = World::serving(1).await;
     world.publish("first", "v1").await;
     world
@@ -171,14 +175,14 @@ async fn a_path_that_names_a_key_is_no_config_namespace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wrong_fields_are_named() {
+async fn invalid_request_spec_condition_names_field() {
     let world = World::serving(1).await;
     let by = |spec: &_, name| world.stamper.requester("any", &world.namespace, name, spec, "ada");
     let mut two = request_spec("v1");
     two.requested_by = Some(by(&request_spec("v1"), "two"));
     two.value = Some(json!(1));
     world
-        .create_request_of("two", two)
+        .create_raw_request("two", two)
         .await
         .expect("the definition cannot see `value`");
     let message = world.wait_reason("two", "InvalidSpec").await;
@@ -188,7 +192,7 @@ async fn wrong_fields_are_named() {
     number.json = Some("1e400".to_owned());
     number.requested_by = Some(by(&request_spec("v1"), "number"));
     world
-        .create_request_of("number", number)
+        .create_raw_request("number", number)
         .await
         .expect("the definition cannot see into it");
     let message = world.wait_reason("number", "InvalidSpec").await;
@@ -197,7 +201,7 @@ async fn wrong_fields_are_named() {
     key.key = "no/key".to_owned();
     key.requested_by = Some(by(&request_spec("v1"), "key"));
     world
-        .create_request_of("key", key)
+        .create_raw_request("key", key)
         .await
         .expect("the CRD has no pattern for it");
     let message = world.wait_reason("key", "InvalidSpec").await;
@@ -208,7 +212,7 @@ async fn wrong_fields_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_object_that_nobody_can_read_hides_no_other() {
+async fn unreadable_object_does_not_block_others() {
     let world = World::serving(1).await;
     let deep = format!("{}1{}", r#"{"a":"#.repeat(200), "}".repeat(200));
     let body = format!(
@@ -228,7 +232,7 @@ async fn an_object_that_nobody_can_read_hides_no_other() {
         world.api::<PublishRequest>().get("deep").await.is_err(),
         "it cannot be read"
     );
-    world.pending("good", "v2").await;
+    world.submit_pending("good", "v2").await;
     eventually("the deep one is reported", async || {
         let path = format!(
             "/apis/confman.io/v1alpha1/namespaces/{}/publishrequests/deep",
@@ -242,8 +246,8 @@ async fn an_object_that_nobody_can_read_hides_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_affinity_that_no_pod_can_have_is_said_with_its_field_and_a_good_one_is_that_of_the_pods() {
-    let world = World::operated(1).await;
+async fn invalid_affinity_is_reported_and_valid_one_applied() {
+    let world = World::with_operator(1).await;
     let on_disks = |values: &[&str]| {
         let disk = json!({"key": "disk", "operator": "In", "values": values});
         json!({"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {
@@ -252,10 +256,10 @@ async fn an_affinity_that_no_pod_can_have_is_said_with_its_field_and_a_good_one_
     world
         .create_cluster(json!({"placement": {"affinity": on_disks(&[])}}))
         .await;
-    let said = world.wait_cluster_reason("Invalid").await;
+    let message = world.wait_cluster_reason("Invalid").await;
     assert!(
-        said.contains("affinity.nodeAffinity") && said.contains("values"),
-        "{said}"
+        message.contains("affinity.nodeAffinity") && message.contains("values"),
+        "{message}"
     );
 
     let good = json!({"spec": {"placement": {"affinity": on_disks(&["fast"])}}});

@@ -15,7 +15,7 @@ use serde_json::json;
 use crate::world::{CLUSTER, World};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_is_made_changed_and_deleted() {
+async fn cluster_is_created_updated_and_deleted() {
     let world = World::serving(3).await;
     let cluster = world.cluster().await;
     let status = cluster.status.clone().unwrap_or_default();
@@ -32,7 +32,7 @@ async fn a_cluster_is_made_changed_and_deleted() {
     assert_eq!(peers.spec.and_then(|spec| spec.publish_not_ready_addresses), Some(true));
     world.api::<PodDisruptionBudget>().must_get("demo").await;
     world.api::<ServiceAccount>().must_get("demo").await;
-    expect_issuer(&world).await;
+    assert_issuer_published(&world).await;
     // The token is gone after its use.
     world.api::<Secret>().wait_gone("demo-bootstrap").await;
 
@@ -61,7 +61,7 @@ async fn a_cluster_is_made_changed_and_deleted() {
 }
 
 /// Nodes learn from the operator who issues the tokens of service accounts.
-async fn expect_issuer(world: &World) {
+async fn assert_issuer_published(world: &World) {
     let written = world.api::<ConfigMap>().get("demo-service-accounts").await;
     let issuer = written.expect("it is there").data.unwrap_or_default();
     assert!(
@@ -71,7 +71,7 @@ async fn expect_issuer(world: &World) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_begun_anew_knows_nothing_and_its_namespaces_say_how_to_go_on() {
+async fn recreated_cluster_is_empty_and_needs_new_stamps() {
     let world = World::serving(1).await;
     world.publish("first", "v1").await;
     let api = world.api::<ConfmanCluster>();
@@ -80,7 +80,7 @@ async fn a_cluster_begun_anew_knows_nothing_and_its_namespaces_say_how_to_go_on(
     for kept in ["demo-ca", "demo-courier"] {
         world.api::<Secret>().must_delete(kept).await;
     }
-    world.nodes.begin_anew();
+    world.nodes.reset();
     world.create_cluster(json!({})).await;
     world.start_nodes().await;
     world.wait_cluster("Ready", "True").await;
@@ -90,14 +90,14 @@ async fn a_cluster_begun_anew_knows_nothing_and_its_namespaces_say_how_to_go_on(
         world.namespace
     );
     assert_condition(&stalled, "InvalidStamp", &advice);
-    world.stamp_again("payments", "platform").await;
+    world.restamp("payments", "platform").await;
     world.wait_namespace("payments", "Ready").await;
     assert_eq!(world.read("api-version").await, None);
     world.wait_reason("first", "OfAnotherCluster").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_a_status_that_was_never_written_one_stamp_is_refused_and_the_next_one_follows() {
+async fn lost_status_rejects_one_stamp_then_recovers() {
     let mut world = World::serving(1).await;
     world.stop_operator().await;
     let lost = json!({"status": {"governanceStamp": null}});
@@ -105,16 +105,16 @@ async fn after_a_status_that_was_never_written_one_stamp_is_refused_and_the_next
     api.merge_status("payments", &lost)
         .await
         .expect("the status can be changed");
-    world.stamp_again("payments", "platform").await;
+    world.restamp("payments", "platform").await;
     world.restart_operator().await;
     let stalled = world.wait_namespace("payments", "Stalled").await;
     assert_condition(&stalled, "StaleGovernanceStamp", "");
-    world.stamp_again("payments", "platform").await;
+    world.restamp("payments", "platform").await;
     world.wait_namespace("payments", "Ready").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_made_again_under_its_name_keeps_its_path() {
+async fn recreated_namespace_object_keeps_its_path() {
     let world = World::serving(1).await;
     let api = world.api::<ConfigNamespace>();
     let first = api.must_get("payments").await;
@@ -122,11 +122,11 @@ async fn a_namespace_made_again_under_its_name_keeps_its_path() {
     let second = world.create_namespace("payments", "/teams/payments", "platform").await;
     assert_ne!(first.uid(), second.uid());
     world.wait_namespace("payments", "Ready").await;
-    world.pending("after", "v1").await;
+    world.submit_pending("after", "v1").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_is_released_when_its_object_is_gone_and_another_may_have_its_path() {
+async fn deleted_namespace_object_releases_its_path() {
     let world = World::serving(1).await;
     let api = world.api::<ConfigNamespace>();
     api.must_delete("payments").await;
@@ -135,7 +135,7 @@ async fn a_namespace_is_released_when_its_object_is_gone_and_another_may_have_it
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_begins_with_the_identity_of_its_spec() {
+async fn cluster_bootstraps_with_identity_from_spec() {
     let identity = json!({"identity": {"anonymousReads": true, "issuers": [
         {"realm": "corp", "url": "https://login.example.com", "audiences": ["confman"]}]}});
     let world = World::bootstrapped(1, identity).await;

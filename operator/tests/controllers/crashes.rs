@@ -3,73 +3,76 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
-use confman_operator_testing::api::{ApiExt as _, conditions, has};
+use confman_operator_testing::api::{ApiExt as _, conditions, has_condition};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use crate::day_two::{carried_out, change, scale, serving};
+use crate::day_two::{check_settled, patch_cluster_spec, scale, start_cluster};
 use crate::kubelet::Kubelet;
-use crate::process::Process;
-use crate::proxy::{Ending, Manner};
+use crate::process::OperatorProcess;
+use crate::proxy::{CrashPoint, ProxyMode};
 use crate::relay::Relay;
 use crate::world::{CLUSTER, World, request_spec, steps};
 
 /// Looks that an operator may need for one object after another one has ended in the middle.
-const LOOKS: usize = 3;
+const MAX_RECOVERY_RECONCILES: usize = 3;
 
 /// How a life of an operator went.
-enum Life {
+enum RunOutcome {
     /// It ended at its call.
-    Short,
+    Crashed,
     /// It lived to see what was waited for.
-    Full,
+    Completed,
 }
 
 /// Runs an operator that ends as `ending` says, unless `reached` is so before.
-async fn live(world: &World, ending: Ending, reached: impl AsyncFn() -> bool) -> Life {
-    let proxy = world.proxy(Manner::Ends(ending)).await;
-    let operator = world.start_operator_over(proxy.config(), "mortal");
-    let seen = eventually("an end", async || if reached().await { Ok(()) } else { Err("not yet") });
+async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl AsyncFn() -> bool) -> RunOutcome {
+    let proxy = world.proxy(ProxyMode::CrashAt(crash_point)).await;
+    let operator = world.start_operator_with_config(proxy.config(), "mortal");
+    let goal_reached = eventually("an end", async || if reached().await { Ok(()) } else { Err("not yet") });
     // What was waited for may be the last thing but one that it does.
-    let well = async {
-        seen.await;
+    let completed = async {
+        goal_reached.await;
         operator.stop().await;
     };
     tokio::select! {
         biased;
-        () = proxy.ended() => Life::Short,
-        () = well => Life::Full,
+        () = proxy.wait_for_crash() => RunOutcome::Crashed,
+        () = completed => RunOutcome::Completed,
     }
 }
 
 /// Runs an operator until `reached` is so, which must take no more than a few calls of the kind `look`.
-async fn recover(world: &World, look: &str, reached: impl AsyncFn() -> bool) {
-    let proxy = world.proxy(Manner::Honest).await;
-    let operator = world.start_operator_over(proxy.config(), "mortal");
+async fn recover(world: &World, reconcile_request: &str, reached: impl AsyncFn() -> bool) {
+    let proxy = world.proxy(ProxyMode::Passthrough).await;
+    let operator = world.start_operator_with_config(proxy.config(), "mortal");
     eventually("what was begun ends", async || {
         if reached().await { Ok(()) } else { Err("not yet") }
     })
     .await;
-    let looks = proxy.calls(look);
-    assert!(looks <= LOOKS, "{looks} times {look}");
+    let reconciles = proxy.calls(reconcile_request);
+    assert!(
+        reconciles <= MAX_RECOVERY_RECONCILES,
+        "{reconciles} times {reconcile_request}"
+    );
     operator.stop().await;
 }
 
 /// Before and after each call about `name`, the first ones first.
-fn endings(name: &str, only_writes: bool) -> impl Iterator<Item = Ending> {
-    (2..).map(move |half| Ending {
-        call: half / 2,
-        happens: half % 2 == 1,
-        about: name.to_owned(),
+fn crash_points(name: &str, only_writes: bool) -> impl Iterator<Item = CrashPoint> {
+    (2..).map(move |half| CrashPoint {
+        position: half / 2,
+        is_forwarded: half % 2 == 1,
+        path_fragment: name.to_owned(),
         only_writes,
     })
 }
 
 /// A world without an operator, with a namespace that asks for two approvals.
-async fn careful() -> World {
+async fn two_approval_world() -> World {
     let mut world = World::serving(1).await;
     let two = json!({"workflow": {"minApprovers": 2}});
     world
@@ -80,43 +83,46 @@ async fn careful() -> World {
     world
 }
 
-async fn ask_carefully(world: &World, name: &str) {
+async fn submit_needing_two_approvals(world: &World, name: &str) {
     let mut spec = request_spec("v1");
     (spec.namespace_ref.name, spec.key) = ("careful".to_owned(), name.to_owned());
-    world.ask(name, "ada", spec).await;
+    world.submit(name, "ada", spec).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_decided_once_wherever_the_operator_ends() {
-    let world = careful().await;
+async fn request_is_decided_once_despite_operator_crashes() {
+    let world = two_approval_world().await;
     let mut crashes = 0;
     for number in 0.. {
         let name = format!("crashed-{number}");
         let at = |part: usize| {
-            endings(&format!("/publishrequests/{name}"), false)
+            crash_points(&format!("/publishrequests/{name}"), false)
                 .nth(part)
                 .expect("without end")
         };
-        let look = format!("PATCH publishrequests/{name}/status");
-        ask_carefully(&world, &name).await;
+        let reconcile_request = format!("PATCH publishrequests/{name}/status");
+        submit_needing_two_approvals(&world, &name).await;
         let status = async || world.request(&name).await.status.unwrap_or_default();
         let is_in = async |state: &str| status().await.state.as_deref() == Some(state);
-        let mut is_short = matches!(
-            live(&world, at(number), async || is_in("PendingReview").await).await,
-            Life::Short
+        let mut has_crashed = matches!(
+            run_until_crash(&world, at(number), async || is_in("PendingReview").await).await,
+            RunOutcome::Crashed
         );
-        recover(&world, &look, async || is_in("PendingReview").await).await;
+        recover(&world, &reconcile_request, async || is_in("PendingReview").await).await;
         // One approval is there when the operator ends, the other one comes before the next one begins.
         for reviewer in ["bob", "cleo"] {
             world.decide(&name, reviewer, Decision::Approve).await;
             if reviewer == "bob" {
                 let is_counted = async || status().await.counted_approvals == Some(1);
-                is_short |= matches!(live(&world, at(number), is_counted).await, Life::Short);
+                has_crashed |= matches!(
+                    run_until_crash(&world, at(number), is_counted).await,
+                    RunOutcome::Crashed
+                );
             }
         }
-        recover(&world, &look, async || is_in("Published").await).await;
-        expect_published_once(&world.request(&name).await);
-        if !is_short {
+        recover(&world, &reconcile_request, async || is_in("Published").await).await;
+        assert_published_once(&world.request(&name).await);
+        if !has_crashed {
             break;
         }
         crashes += 1;
@@ -127,34 +133,37 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "restarts the operator dozens of times: `make test-long`"]
-async fn long_a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a_node() {
-    let world = careful().await;
-    let proxy = world.proxy(Manner::Honest).await;
+async fn long_request_is_decided_once_despite_crashes_during_node_calls() {
+    let world = two_approval_world().await;
+    let proxy = world.proxy(ProxyMode::Passthrough).await;
     let mut crashes = 0;
-    for pieces in 1.. {
-        let name = format!("crashed-{pieces}");
-        let look = format!("PATCH publishrequests/{name}/status");
+    for chunks in 1.. {
+        let name = format!("crashed-{chunks}");
+        let reconcile_request = format!("PATCH publishrequests/{name}/status");
         let crashes_before = async |state: &str| {
-            let mut nodes = world.nodes.elsewhere(&world.namespace, CLUSTER);
-            let relay = Relay::before(&mut nodes.nodes[0], pieces).await;
-            let operator = Process::start_towards(&world, &proxy, &nodes);
-            let is_short = tokio::select! {
-                () = relay.ended() => true,
+            let mut nodes = world.nodes.address_overrides(&world.namespace, CLUSTER);
+            let relay = Relay::intercept(&mut nodes.nodes[0], chunks).await;
+            let operator = OperatorProcess::start_with_nodes(&world, &proxy, &nodes);
+            let has_crashed = tokio::select! {
+                () = relay.wait_for_hang() => true,
                 _ = world.wait_state(&name, state) => false,
             };
             drop(operator);
             let status = async || world.request(&name).await.status.unwrap_or_default();
-            recover(&world, &look, async || status().await.state.as_deref() == Some(state)).await;
-            is_short
+            recover(&world, &reconcile_request, async || {
+                status().await.state.as_deref() == Some(state)
+            })
+            .await;
+            has_crashed
         };
-        ask_carefully(&world, &name).await;
-        let mut is_short = crashes_before("PendingReview").await;
+        submit_needing_two_approvals(&world, &name).await;
+        let mut has_crashed = crashes_before("PendingReview").await;
         for reviewer in ["bob", "cleo"] {
             world.decide(&name, reviewer, Decision::Approve).await;
         }
-        is_short |= crashes_before("Published").await;
-        expect_published_once(&world.request(&name).await);
-        if !is_short {
+        has_crashed |= crashes_before("Published").await;
+        assert_published_once(&world.request(&name).await);
+        if !has_crashed {
             break;
         }
         crashes += 1;
@@ -164,7 +173,7 @@ async fn long_a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_w
     assert!(crashes >= 4, "only {crashes} crashes");
 }
 
-fn expect_published_once(object: &PublishRequest) {
+fn assert_published_once(object: &PublishRequest) {
     let (name, status) = (object.name_any(), object.status.clone().unwrap_or_default());
     let expected = [
         ("Submitted", "user:ada"),
@@ -186,13 +195,13 @@ fn expect_published_once(object: &PublishRequest) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_is_declared_and_projected_wherever_the_operator_ends() {
+async fn namespace_is_declared_and_projected_despite_operator_crashes() {
     let mut world = World::serving(1).await;
     world.stop_operator().await;
     let mut crashes = 0;
-    for (number, mut ending) in endings("", false).enumerate() {
+    for (number, mut crash_point) in crash_points("", false).enumerate() {
         let name = format!("crashed-{number}");
-        ending.about = format!("/{name}");
+        crash_point.path_fragment = format!("/{name}");
         let projections = json!({"projections": [{"configMapName": &name, "format": "json"}]});
         world
             .create_namespace_with(&name, &format!("/teams/{name}"), "platform", projections)
@@ -200,16 +209,21 @@ async fn a_namespace_is_declared_and_projected_wherever_the_operator_ends() {
         let is_done = async || {
             let object = world.api::<ConfigNamespace>().must_get(&name).await;
             let conditions = object.status.unwrap_or_default().conditions;
-            has(&conditions, "Ready", "True") && has(&conditions, "Projected", "True")
+            has_condition(&conditions, "Ready", "True") && has_condition(&conditions, "Projected", "True")
         };
-        let life = live(&world, ending, &is_done).await;
+        let outcome = run_until_crash(&world, crash_point, &is_done).await;
         recover(&world, &format!("GET configmaps/{name}"), &is_done).await;
         let map = world.api::<ConfigMap>().get(&name).await;
         map.expect("it is projected");
-        let namespaces = world.courier().await.namespaces().await.expect("the cluster answers");
+        let namespaces = world
+            .operator_client()
+            .await
+            .namespaces()
+            .await
+            .expect("the cluster answers");
         let declared = namespaces.iter().filter(|known| known.path.as_str().ends_with(&name));
         assert_eq!(declared.count(), 1);
-        if matches!(life, Life::Full) {
+        if matches!(outcome, RunOutcome::Completed) {
             break;
         }
         crashes += 1;
@@ -218,21 +232,24 @@ async fn a_namespace_is_declared_and_projected_wherever_the_operator_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_is_made_once_however_often_the_operator_ends() {
+async fn cluster_is_created_once_despite_operator_crashes() {
     let world = World::empty(1).await;
     world.write_keys().await;
     world.create_cluster(json!({})).await;
-    let is_ready = async || has(&conditions(&world.cluster().await), "Ready", "True");
-    let first = async |name: &str| world.api::<Secret>().find(name).await?.uid();
+    let is_ready = async || has_condition(&conditions(&world.cluster().await), "Ready", "True");
+    let secret_uid = async |name: &str| world.api::<Secret>().find(name).await?.uid();
     let (mut crashes, mut authority) = (0, None);
     let bootstrap = async {
         // Each operator gets one call further than the one before, over what those have left.
-        for ending in endings("/namespaces/", true) {
-            if matches!(live(&world, ending, &is_ready).await, Life::Full) {
+        for crash_point in crash_points("/namespaces/", true) {
+            if matches!(
+                run_until_crash(&world, crash_point, &is_ready).await,
+                RunOutcome::Completed
+            ) {
                 break;
             }
             crashes += 1;
-            let found = first("demo-ca").await;
+            let found = secret_uid("demo-ca").await;
             assert!(authority.is_none() || authority == found, "there is one CA, for ever");
             authority = found;
         }
@@ -245,11 +262,14 @@ async fn a_cluster_is_made_once_however_often_the_operator_ends() {
 
 /// Runs one operator after the other, each of which gets one call further than the one before, until the last change of the
 /// cluster is carried out. Tells how many have ended before.
-async fn carry_out(world: &World, members: usize) -> usize {
-    let is_done = async || carried_out(world, members).await.is_ok();
+async fn apply_with_crashes(world: &World, members: usize) -> usize {
+    let is_done = async || check_settled(world, members).await.is_ok();
     let mut crashes = 0;
-    for ending in endings("/namespaces/", true) {
-        if matches!(live(world, ending, &is_done).await, Life::Full) {
+    for crash_point in crash_points("/namespaces/", true) {
+        if matches!(
+            run_until_crash(world, crash_point, &is_done).await,
+            RunOutcome::Completed
+        ) {
             break;
         }
         crashes += 1;
@@ -258,36 +278,36 @@ async fn carry_out(world: &World, members: usize) -> usize {
 }
 
 /// Ordinals of the pods that were started, each as often as it was.
-fn started(kubelet: &Kubelet) -> Vec<u8> {
-    let mut started = kubelet.started();
+fn sorted_starts(kubelet: &Kubelet) -> Vec<u8> {
+    let mut started = kubelet.take_started();
     started.sort_unstable();
     started
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "restarts the operator dozens of times: `make test-long`"]
-async fn long_new_settings_restart_each_pod_once_however_often_the_operator_ends() {
-    let (mut world, kubelet) = serving(3, 3).await;
+async fn long_settings_change_restarts_pods_once_despite_crashes() {
+    let (mut world, kubelet) = start_cluster(3, 3).await;
     world.stop_operator().await;
-    kubelet.started();
-    change(&world, json!({"image": "localhost/confman-node:next"})).await;
-    let crashes = carry_out(&world, 3).await;
+    kubelet.take_started();
+    patch_cluster_spec(&world, json!({"image": "localhost/confman-node:next"})).await;
+    let crashes = apply_with_crashes(&world, 3).await;
     assert!(crashes >= 5, "only {crashes} crashes");
-    assert_eq!(started(&kubelet), [0, 1, 2]);
+    assert_eq!(sorted_starts(&kubelet), [0, 1, 2]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "restarts the operator dozens of times: `make test-long`"]
-async fn long_a_cluster_grows_and_shrinks_however_often_the_operator_ends() {
-    let (mut world, kubelet) = serving(3, 1).await;
+async fn long_cluster_scales_up_and_down_despite_crashes() {
+    let (mut world, kubelet) = start_cluster(3, 1).await;
     world.stop_operator().await;
-    kubelet.started();
+    kubelet.take_started();
     for replicas in [3, 1] {
         scale(&world, replicas).await.expect("it is an odd number");
         let members = usize::try_from(replicas).expect("it is a small number");
-        let crashes = carry_out(&world, members).await;
+        let crashes = apply_with_crashes(&world, members).await;
         assert!(crashes >= 3, "only {crashes} crashes on the way to {replicas}");
     }
-    assert_eq!(started(&kubelet), [1, 2], "nobody restarts for it");
+    assert_eq!(sorted_starts(&kubelet), [1, 2], "nobody restarts for it");
     assert!(world.read("api-version").await.is_some(), "what was published is there");
 }

@@ -3,7 +3,7 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
-use confman_operator_testing::api::{ApiExt as _, assert_condition, has};
+use confman_operator_testing::api::{ApiExt as _, assert_condition, has_condition};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{Patch, PatchParams, PostParams};
@@ -13,12 +13,12 @@ use serde_json::{Value, json};
 use crate::world::{CLUSTER, World};
 
 /// Another Kubernetes namespace, from which objects refer to the cluster of `world`.
-struct Elsewhere<'a> {
+struct TenantNamespace<'a> {
     world: &'a World,
     namespace: String,
 }
 
-impl Elsewhere<'_> {
+impl TenantNamespace<'_> {
     fn api(&self) -> Api<ConfigNamespace> {
         Api::namespaced(self.world.client.clone(), &self.namespace)
     }
@@ -39,14 +39,14 @@ impl Elsewhere<'_> {
     }
 
     /// Waits for the condition `type_` with `reason`, and gives its message.
-    async fn wait(&self, name: &str, type_: &str, reason: &str) -> String {
-        let is_it = |found: &Condition| found.type_ == type_ && found.reason == reason;
-        self.api().wait_message(name, reason, is_it).await
+    async fn wait_condition(&self, name: &str, type_: &str, reason: &str) -> String {
+        let is_match = |found: &Condition| found.type_ == type_ && found.reason == reason;
+        self.api().wait_message(name, reason, is_match).await
     }
 }
 
 /// Has `reviewer` agree to what the cluster waits for.
-async fn agree(world: &World, reviewer: &str) {
+async fn approve_pending(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
     let id = waiting.uid().expect("it is stored");
@@ -79,34 +79,34 @@ async fn wait_event(world: &World, note: &str) {
     eventually(&format!("an Event says: {note}"), async || {
         let events = world.events().await.into_iter();
         let notes: Vec<_> = events.filter_map(|event| event.note).collect();
-        let is_said = notes.iter().any(|said| said == note);
-        if is_said { Ok(()) } else { Err(notes) }
+        let is_found = notes.iter().any(|found| found == note);
+        if is_found { Ok(()) } else { Err(notes) }
     })
     .await;
 }
 
-fn stamp_of(cluster: &ConfmanCluster) -> Option<String> {
+fn applied_stamp(cluster: &ConfmanCluster) -> Option<String> {
     cluster.status.as_ref()?.governance_stamp.clone()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_kubernetes_namespace_declares_what_is_delegated_to_it_and_nothing_else() {
+async fn tenant_namespace_declares_only_delegated_paths() {
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let namespace = confman_operator_testing::kubernetes::namespace(&client).await;
+    let namespace = confman_operator_testing::kubernetes::create_namespace(&client).await;
     let delegated = |paths: Value| json!({"delegations": [{"kubernetesNamespace": namespace, "paths": paths}]});
     let mut spec = delegated(json!(["/teams/payments"]));
     spec["rootAdmins"] = json!(["user:platform", "user:deputy"]);
     let world = World::bootstrapped(1, spec).await;
-    let operator = world.start_operator_elsewhere(&namespace).await;
-    let elsewhere = Elsewhere {
+    let operator = world.start_tenant_operator(&namespace).await;
+    let tenant = TenantNamespace {
         world: &world,
         namespace: namespace.clone(),
     };
-    let by_platform = |least: i32| ("platform", json!({"minApprovers": least}));
-    elsewhere.declare("payments", "/teams/payments", by_platform(1)).await;
-    elsewhere.wait("payments", "Ready", "Declared").await;
-    elsewhere.declare("orders", "/teams/orders", by_platform(1)).await;
-    let message = elsewhere.wait("orders", "Stalled", "NotDelegated").await;
+    let by_platform = |min_approvers: i32| ("platform", json!({"minApprovers": min_approvers}));
+    tenant.declare("payments", "/teams/payments", by_platform(1)).await;
+    tenant.wait_condition("payments", "Ready", "Declared").await;
+    tenant.declare("orders", "/teams/orders", by_platform(1)).await;
+    let message = tenant.wait_condition("orders", "Stalled", "NotDelegated").await;
     let missing = format!("spec.delegations of the ConfmanCluster has no entry with kubernetesNamespace {namespace}");
     assert!(message.contains(&missing), "{message}");
 
@@ -114,37 +114,42 @@ async fn another_kubernetes_namespace_declares_what_is_delegated_to_it_and_nothi
     world
         .change_cluster("platform", delegated(json!(["/teams/payments", "/teams/orders"])))
         .await;
-    agree(&world, "deputy").await;
+    approve_pending(&world, "deputy").await;
     let governed = wait_governed(&world, None).await;
-    elsewhere.wait("orders", "Ready", "Declared").await;
+    tenant.wait_condition("orders", "Ready", "Declared").await;
 
     // Less is in force at once. What was declared stays and says so; its next change does not count.
     world
         .change_cluster("deputy", delegated(json!(["/teams/orders"])))
         .await;
-    wait_governed(&world, stamp_of(&governed).as_deref()).await;
-    elsewhere.wait("payments", "Delegated", "DelegationRemoved").await;
-    elsewhere.wait("payments", "Ready", "Declared").await;
-    elsewhere.declare("payments", "/teams/payments", by_platform(2)).await;
-    elsewhere.wait("payments", "Stalled", "NotDelegated").await;
+    wait_governed(&world, applied_stamp(&governed).as_deref()).await;
+    tenant
+        .wait_condition("payments", "Delegated", "DelegationRemoved")
+        .await;
+    tenant.wait_condition("payments", "Ready", "Declared").await;
+    tenant.declare("payments", "/teams/payments", by_platform(2)).await;
+    tenant.wait_condition("payments", "Stalled", "NotDelegated").await;
     operator.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
+async fn adding_root_admin_requires_second_admin_approval() {
     let admins = |names: &[&str]| json!({"rootAdmins": names});
     let two = ["user:platform", "user:deputy"];
     let world = World::bootstrapped(1, admins(&two)).await;
     let three = ["user:platform", "user:deputy", "user:carol"];
-    let asked = world.change_cluster("platform", admins(&three)).await;
+    let requested = world.change_cluster("platform", admins(&three)).await;
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let status = waiting.status.unwrap_or_default();
     let pending = status.governance.expect("it is shown");
     assert_eq!(pending.loosens, "user:carol becomes admin of /");
-    assert!(has(&status.conditions, "Ready", "True"), "the cluster serves meanwhile");
+    assert!(
+        has_condition(&status.conditions, "Ready", "True"),
+        "the cluster serves meanwhile"
+    );
     world.create_namespace("early", "/early", "carol").await;
     world.wait_namespace("early", "Stalled").await;
-    agree(&world, "deputy").await;
+    approve_pending(&world, "deputy").await;
     let added = wait_governed(&world, None).await;
     wait_event(
         &world,
@@ -156,12 +161,12 @@ async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
 
     // She goes again, at once; and the words that she came by bring her back no more.
     world.change_cluster("deputy", admins(&two)).await;
-    wait_governed(&world, stamp_of(&added).as_deref()).await;
+    wait_governed(&world, applied_stamp(&added).as_deref()).await;
     let api = world.api::<ConfmanCluster>();
     eventually("nobody else writes it", async || {
         let mut object = api.must_get(CLUSTER).await;
         object.spec.root_admins = three.map(str::to_owned).into();
-        let old = asked.annotations()[GOVERNANCE_STAMP].clone();
+        let old = requested.annotations()[GOVERNANCE_STAMP].clone();
         object.annotations_mut().insert(GOVERNANCE_STAMP.to_owned(), old);
         api.replace(CLUSTER, &PostParams::default(), &object).await
     })
@@ -171,8 +176,8 @@ async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
 
     // Nobody else is heard.
     world.change_cluster("mallory", admins(&["user:mallory"])).await;
-    let is_refused = |found: &Condition| found.type_ == "Stalled" && found.reason == "Forbidden";
-    api.wait_message(CLUSTER, "mallory is refused", is_refused).await;
+    let is_rejected = |found: &Condition| found.type_ == "Stalled" && found.reason == "Forbidden";
+    api.wait_message(CLUSTER, "mallory is refused", is_rejected).await;
     world.change_cluster("platform", admins(&two)).await;
     world.wait_cluster("Ready", "True").await;
 }

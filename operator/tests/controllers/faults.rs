@@ -10,34 +10,34 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::json;
 
-use crate::proxy::{Ending, Manner};
-use crate::reader::place;
+use crate::proxy::{CrashPoint, ProxyMode};
+use crate::reader::payments_key;
 use crate::world::{CLUSTER, World, request_for};
 
-const REQUESTS: usize = 12;
+const REQUEST_COUNT: usize = 12;
 
 /// What the pods of the cluster are made by: they are replaced when it changes.
-async fn pods(world: &World) -> (Option<String>, Option<i64>) {
+async fn stateful_set_identity(world: &World) -> (Option<String>, Option<i64>) {
     let set = world.api::<StatefulSet>().must_get(CLUSTER).await;
     (set.metadata.uid, set.metadata.generation)
 }
 
 /// Makes a request for each of many keys; their names.
-async fn ask_many(world: &World) -> Vec<String> {
-    let names: Vec<_> = (0..REQUESTS).map(|number| format!("key-{number}")).collect();
+async fn submit_many(world: &World) -> Vec<String> {
+    let names: Vec<_> = (0..REQUEST_COUNT).map(|number| format!("key-{number}")).collect();
     for name in &names {
-        world.ask(name, "ada", request_for(name)).await;
+        world.submit(name, "ada", request_for(name)).await;
     }
     names
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_server() {
+async fn requests_are_decided_once_despite_api_server_faults() {
     let mut world = World::serving(1).await;
     world.stop_operator().await;
-    let set = pods(&world).await;
-    let proxy = world.restart_operator_behind(Manner::Faulty, "in-trouble").await;
-    let names = ask_many(&world).await;
+    let set = stateful_set_identity(&world).await;
+    let proxy = world.restart_operator_behind(ProxyMode::Faulty, "in-trouble").await;
+    let names = submit_many(&world).await;
     for (index, name) in names.iter().enumerate() {
         world.wait_state(name, "PendingReview").await;
         let decision = if index % 4 == 3 {
@@ -62,8 +62,8 @@ async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_
             "{name}: {:?}",
             status.refused_reviews
         );
-        let (path, key) = place(name);
-        let value = world.http().value(&path, &key).await.expect("it can be read");
+        let (path, key) = payments_key(name);
+        let value = world.http_client().value(&path, &key).await.expect("it can be read");
         assert_eq!(value.map(|view| view.version), version.map(|_| 1), "{name}");
     }
     let counts = proxy.counts();
@@ -80,17 +80,21 @@ async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_
     ] {
         assert!(counts.contains_key(fault), "{fault} did not happen: {counts:?}");
     }
-    assert_eq!(pods(&world).await, set, "no pod has a reason to restart");
+    assert_eq!(
+        stateful_set_identity(&world).await,
+        set,
+        "no pod has a reason to restart"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_always_comes_second_waits_longer_each_time_and_gets_there() {
+async fn write_conflicts_are_retried_until_success() {
     const CONFLICTS: usize = 6;
     let mut world = World::serving(1).await;
     let proxy = world
-        .restart_operator_behind(Manner::Conflicts(CONFLICTS), "second")
+        .restart_operator_behind(ProxyMode::Conflicts(CONFLICTS), "second")
         .await;
-    let names = ask_many(&world).await;
+    let names = submit_many(&world).await;
     for name in &names {
         world.wait_state(name, "PendingReview").await;
         let status = world.request(name).await.status.unwrap_or_default();
@@ -108,34 +112,34 @@ async fn whoever_always_comes_second_waits_longer_each_time_and_gets_there() {
         );
     }
     let refused = proxy.counts().get("Refused(409)").copied().unwrap_or_default();
-    assert!(refused >= REQUESTS * CONFLICTS, "{refused}");
+    assert!(refused >= REQUEST_COUNT * CONFLICTS, "{refused}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_happens_while_connections_are_silent_is_found_out() {
+async fn operator_recovers_from_hung_connections() {
     let mut world = World::serving(1).await;
-    let proxy = world.restart_operator_behind(Manner::Honest, "deaf").await;
-    world.pending("before", "v1").await;
+    let proxy = world.restart_operator_behind(ProxyMode::Passthrough, "deaf").await;
+    world.submit_pending("before", "v1").await;
     proxy.freeze();
-    world.pending("meanwhile", "v2").await;
+    world.submit_pending("meanwhile", "v2").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_cannot_renew_the_lease_stops_before_another_one_leads() {
+async fn leader_without_lease_renewal_stops_before_takeover() {
     let world = World::empty(1).await;
-    let about = "/leases".to_owned();
-    let ending = Ending {
-        call: 7,
-        happens: true,
-        about,
+    let path_fragment = "/leases".to_owned();
+    let crash_point = CrashPoint {
+        position: 7,
+        is_forwarded: true,
+        path_fragment,
         only_writes: false,
     };
-    let proxy = world.proxy(Manner::Ends(ending)).await;
-    let first = world.start_operator_over(proxy.config(), "one");
-    proxy.ended().await;
+    let proxy = world.proxy(ProxyMode::CrashAt(crash_point)).await;
+    let first = world.start_operator_with_config(proxy.config(), "one");
+    proxy.wait_for_crash().await;
     let cut_off = Instant::now();
     let second = world.start_operator("two").await;
-    first.is_idle().await;
+    first.wait_until_standby().await;
     assert!(cut_off.elapsed() <= Duration::from_secs(11), "{:?}", cut_off.elapsed());
     let holder = async || {
         let lease = world.api::<Lease>().get("confman-operator").await;
@@ -151,14 +155,14 @@ async fn whoever_cannot_renew_the_lease_stops_before_another_one_leads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_lost_the_lease_leads_again_when_nobody_else_does() {
+async fn former_leader_reacquires_abandoned_lease() {
     let world = World::serving(1).await;
     let taken = json!({"spec": {"holderIdentity": "somebody who is gone"}});
     let leases = world.api::<Lease>();
     let written = leases.merge("confman-operator", &taken).await;
     written.expect("the lease can be written");
-    world.operator().is_idle().await;
-    world.pending("afterwards", "v1").await;
+    world.operator().wait_until_standby().await;
+    world.submit_pending("afterwards", "v1").await;
     // Not by what is left of the last turn.
-    assert_eq!(world.operator().page().await["leads"], true);
+    assert_eq!(world.operator().debug_page().await["leads"], true);
 }

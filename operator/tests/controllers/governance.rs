@@ -2,7 +2,7 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
-use confman_operator_testing::api::{ApiExt as _, has};
+use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -11,16 +11,16 @@ use serde_json::json;
 use crate::world::World;
 
 /// Makes these the reviews of what the object `name` waits for.
-pub(crate) async fn review(world: &World, name: &str, said: &[(&str, Decision)]) {
+pub(crate) async fn set_governance_reviews(world: &World, name: &str, decisions: &[(&str, Decision)]) {
     let waiting = world.wait_namespace(name, "GovernancePending").await;
     let (cluster_id, uid) = (world.cluster_id().await, waiting.uid().expect("it is stored"));
     let pending = waiting
         .status
         .and_then(|status| status.governance)
         .expect("it is shown");
-    let reviews: Vec<_> = said
+    let reviews: Vec<_> = decisions
         .iter()
-        .map(|said| world.stamper.governance_review(&cluster_id, &uid, &pending, *said))
+        .map(|decisions| world.stamper.governance_review(&cluster_id, &uid, &pending, *decisions))
         .collect();
     let patch = json!({"status": {"reviews": reviews}});
     let api = world.api::<ConfigNamespace>();
@@ -29,13 +29,13 @@ pub(crate) async fn review(world: &World, name: &str, said: &[(&str, Decision)])
 }
 
 /// Waits until `what` is so of `payments`.
-async fn wait_status(world: &World, what: &str, is_so: impl Fn(&ConfigNamespaceStatus) -> bool) {
-    let is_so = |object: &ConfigNamespace| object.status.as_ref().is_some_and(&is_so);
-    world.api().wait("payments", what, is_so).await;
+async fn wait_status(world: &World, what: &str, predicate: impl Fn(&ConfigNamespaceStatus) -> bool) {
+    let predicate = |object: &ConfigNamespace| object.status.as_ref().is_some_and(&predicate);
+    world.api().wait_until("payments", what, predicate).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
+async fn loosening_applies_after_second_admin_approves() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.declare_payments(json!({})).await;
     // Whoever reads ConfigMaps here would read the values: a reader more.
@@ -47,14 +47,14 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
     assert_eq!(pending.requested_by, "user:platform");
     assert!(pending.loosens.contains("becomes viewer"), "{}", pending.loosens);
     assert!(
-        !has(&status.conditions, "Reconciling", "True"),
+        !has_condition(&status.conditions, "Reconciling", "True"),
         "waiting for people is not work"
     );
     let maps = world.api::<ConfigMap>();
     assert!(maps.find("files").await.is_none());
 
     let (own, anothers) = (("platform", Decision::Approve), ("deputy", Decision::Approve));
-    review(&world, "payments", &[own]).await;
+    set_governance_reviews(&world, "payments", &[own]).await;
     wait_status(&world, "who asked does not count", |status| {
         status
             .refused_reviews
@@ -62,7 +62,7 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
             .any(|refused| refused.reason == "SelfApproval")
     })
     .await;
-    review(&world, "payments", &[own, anothers]).await;
+    set_governance_reviews(&world, "payments", &[own, anothers]).await;
     let ready = world.wait_namespace("payments", "Ready").await;
     assert_eq!(ready.status.and_then(|status| status.governance), None);
     eventually("the projection is there", async || {
@@ -73,7 +73,7 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tree_that_is_applied_at_once_is_declared_from_its_top() {
+async fn namespaces_applied_together_are_declared_top_down() {
     let mut world = World::bootstrapped(1, json!({})).await;
     world.stop_operator().await;
     // Each has roles, and put above others later they would loosen what holds there.
@@ -91,7 +91,7 @@ async fn a_tree_that_is_applied_at_once_is_declared_from_its_top() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing() {
+async fn retracted_approval_does_not_complete_loosening() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let roles = |viewers: &[&str]| json!({"roles": {"admin": ["serviceaccount:git/sync"], "viewer": viewers}});
     world.declare_payments(roles(&["user:ada"])).await;
@@ -100,7 +100,7 @@ async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing()
     world
         .change_namespace("payments", machine, roles(&["user:ada", "user:mallory"]))
         .await;
-    review(&world, "payments", &[("deputy", Decision::Approve)]).await;
+    set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
     wait_status(&world, "the first approval counts", |status| {
         status
             .governance
@@ -108,25 +108,30 @@ async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing()
             .any(|pending| pending.approved_by == ["user:deputy"])
     })
     .await;
-    review(
+    set_governance_reviews(
         &world,
         "payments",
         &[("platform", Decision::Approve), ("deputy", Decision::Reject)],
     )
     .await;
     world.wait_namespace("payments", "Stalled").await;
-    let known = world.courier().await.namespaces().await.expect("the cluster answers");
+    let known = world
+        .operator_client()
+        .await
+        .namespaces()
+        .await
+        .expect("the cluster answers");
     assert!(!format!("{known:?}").contains("mallory"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_object_that_adopts_a_path_and_loosens_it_has_it_once_another_admin_agrees() {
+async fn adoption_with_loosening_waits_for_second_admin() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.declare_payments(json!({})).await;
     world.api::<ConfigNamespace>().must_delete("payments").await;
-    let courier = world.courier().await;
+    let client = world.operator_client().await;
     eventually("the path is free", async || {
-        let known = courier.namespaces().await.expect("the cluster answers");
+        let known = client.namespaces().await.expect("the cluster answers");
         known.into_iter().find_map(|known| known.claim).map_or(Ok(()), Err)
     })
     .await;
@@ -140,12 +145,12 @@ async fn an_object_that_adopts_a_path_and_loosens_it_has_it_once_another_admin_a
         None,
         "it is not its own yet"
     );
-    review(&world, "heir", &[("deputy", Decision::Approve)]).await;
+    set_governance_reviews(&world, "heir", &[("deputy", Decision::Approve)]).await;
     world.wait_namespace("heir", "Projected").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approval_that_is_repeated_after_a_role_was_regained_is_relayed() {
+async fn repeated_approval_after_regaining_role_is_relayed() {
     let admins = json!({"rootAdmins": ["user:platform", "user:deputy"]});
     let world = World::bootstrapped(1, admins).await;
     let teams = |admins: &[&str]| json!({"roles": {"admin": admins}});
@@ -161,7 +166,7 @@ async fn an_approval_that_is_repeated_after_a_role_was_regained_is_relayed() {
         .change_namespace("payments", machine, roles(&["user:ada", "user:dan"]))
         .await;
     let approves = async |name: &str, count: usize| {
-        review(&world, "payments", &[(name, Decision::Approve)]).await;
+        set_governance_reviews(&world, "payments", &[(name, Decision::Approve)]).await;
         wait_status(&world, "the approval is recorded", |status| {
             status
                 .governance
@@ -172,20 +177,21 @@ async fn an_approval_that_is_repeated_after_a_role_was_regained_is_relayed() {
     };
     approves("bob", 1).await;
 
-    let in_force = async || {
+    let wait_applied = async || {
         let is_ready = |object: &ConfigNamespace| {
             let status = object.status.clone().unwrap_or_default();
-            status.observed_generation == object.metadata.generation && has(&status.conditions, "Ready", "True")
+            status.observed_generation == object.metadata.generation
+                && has_condition(&status.conditions, "Ready", "True")
         };
-        world.api().wait("teams", "its spec is in force", is_ready).await;
+        world.api().wait_until("teams", "its spec is in force", is_ready).await;
     };
     world.change_namespace("teams", "platform", teams(&[])).await;
-    in_force().await;
+    wait_applied().await;
     approves("cleo", 2).await;
     world.change_namespace("teams", "platform", teams(&["user:bob"])).await;
-    review(&world, "teams", &[("deputy", Decision::Approve)]).await;
-    in_force().await;
+    set_governance_reviews(&world, "teams", &[("deputy", Decision::Approve)]).await;
+    wait_applied().await;
 
-    review(&world, "payments", &[("bob", Decision::Approve)]).await;
+    set_governance_reviews(&world, "payments", &[("bob", Decision::Approve)]).await;
     wait_status(&world, "the change is in force", |status| status.governance.is_none()).await;
 }

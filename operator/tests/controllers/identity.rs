@@ -11,7 +11,7 @@ const SSO_DEV: &str = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Dev
 const SSO_ADMIN: &str = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_2c3d";
 
 /// Has `reviewer` approve, and returns the reason and message of the refusal.
-async fn refusal(world: &World, request: &str, reviewer: &str) -> String {
+async fn approval_rejection(world: &World, request: &str, reviewer: &str) -> String {
     world.decide(request, reviewer, Decision::Approve).await;
     eventually("the approval is refused", async || {
         let status = world.request(request).await.status.unwrap_or_default();
@@ -26,7 +26,7 @@ async fn refusal(world: &World, request: &str, reviewer: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn role_sessions_and_cloud_service_accounts_do_not_approve_in_a_new_cluster() {
+async fn role_sessions_and_cloud_service_accounts_cannot_approve() {
     let roles = ["arn:aws:iam::111122223333:role/AWSReservedSSO_*"];
     let world = World::bootstrapped(1, json!({"identity": {"awsRoles": roles}})).await;
     let warning = world.wait_cluster_reason("TooFewAdmins").await;
@@ -58,7 +58,7 @@ async fn role_sessions_and_cloud_service_accounts_do_not_approve_in_a_new_cluste
     ] {
         world.create_request(request, requester, request).await;
         world.wait_state(request, "PendingReview").await;
-        let refused = refusal(&world, request, reviewer).await;
+        let refused = approval_rejection(&world, request, reviewer).await;
         assert!(refused.contains(expected), "{refused}");
     }
     assert_eq!(world.read("api-version").await, None);

@@ -6,7 +6,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::nodes::LocalNodes;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, PodSpec};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
@@ -15,9 +15,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::world::CLUSTER;
 
-const PAUSE: Duration = Duration::from_millis(50);
+const SYNC_INTERVAL: Duration = Duration::from_millis(50);
 /// Keeps a pod that is deleted until its node has ended. The API server does so by itself where a pod has a place on a machine.
-const RUNS: &str = "confman.io/runs";
+const RUNNING_FINALIZER: &str = "confman.io/runs";
 
 /// Looks after the pods of a cluster until it is dropped.
 pub(crate) struct Kubelet {
@@ -39,7 +39,7 @@ impl Drop for Kubelet {
 }
 
 /// Id of the cluster that the node in such a pod is of.
-fn cluster_of(pod: &PodSpec) -> String {
+fn cluster_id_of(pod: &PodSpec) -> String {
     let mut variables = pod
         .containers
         .iter()
@@ -51,17 +51,17 @@ fn cluster_of(pod: &PodSpec) -> String {
 }
 
 /// UIDs of a pod and of the claim of its volume.
-type Place = (Option<String>, Option<String>);
+type PodUids = (Option<String>, Option<String>);
 
 impl Kubelet {
     /// For the cluster in this Kubernetes namespace.
-    pub(crate) fn start(client: Client, namespace: String, nodes: Nodes) -> Self {
+    pub(crate) fn start(client: Client, namespace: String, nodes: LocalNodes) -> Self {
         let started = Arc::default();
         let log = Arc::clone(&started);
         let stop = CancellationToken::new();
         let stopped = stop.clone();
         let runtime = Handle::current();
-        let look_after = async move || {
+        let run = async move || {
             let worker = Worker {
                 pods: Api::namespaced(client.clone(), &namespace),
                 claims: Api::namespaced(client.clone(), &namespace),
@@ -74,11 +74,11 @@ impl Kubelet {
                 // First: what is asked while the test ends gets no answer.
                 biased;
                 () = stopped.cancelled() => {}
-                () = worker.look_after_all() => {}
+                () = worker.run() => {}
             }
         };
         // A node that stops is waited for, which must hold up nobody else.
-        let thread = std::thread::spawn(move || runtime.block_on(look_after()));
+        let thread = std::thread::spawn(move || runtime.block_on(run()));
         Self {
             started,
             stop,
@@ -87,7 +87,7 @@ impl Kubelet {
     }
 
     /// Ordinals of the pods that were started since it was asked last. A node that answers is among them.
-    pub(crate) fn started(&self) -> Vec<u8> {
+    pub(crate) fn take_started(&self) -> Vec<u8> {
         std::mem::take(&mut self.started.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -97,60 +97,60 @@ struct Worker {
     namespace: String,
     pods: Api<Pod>,
     claims: Api<PersistentVolumeClaim>,
-    nodes: Nodes,
+    nodes: LocalNodes,
     started: Arc<Mutex<Vec<u8>>>,
 }
 
 impl Worker {
-    async fn look_after_all(&self) {
-        let mut places = BTreeMap::new();
+    async fn run(&self) {
+        let mut all_uids = BTreeMap::new();
         loop {
             for ordinal in 0..self.nodes.count() {
-                let place = places.entry(ordinal).or_default();
-                if let Err(error) = Box::pin(self.look(ordinal, place)).await {
+                let uids = all_uids.entry(ordinal).or_default();
+                if let Err(error) = Box::pin(self.sync_pod(ordinal, uids)).await {
                     eprintln!("the pod {CLUSTER}-{ordinal} is looked at again: {error}");
                 }
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(SYNC_INTERVAL).await;
         }
     }
 
-    async fn look(&self, ordinal: u8, place: &mut Place) -> kube::Result<()> {
+    async fn sync_pod(&self, ordinal: u8, uids: &mut PodUids) -> kube::Result<()> {
         let name = format!("{CLUSTER}-{ordinal}");
         let pod = self.pods.get_opt(&name).await?;
-        let is_going = pod
+        let is_terminating = pod
             .as_ref()
             .is_some_and(|pod| pod.metadata.deletion_timestamp.is_some());
         let (uid, spec) = pod.map_or((None, None), |pod| (pod.uid(), pod.spec));
-        if uid == place.0 && !is_going {
+        if uid == uids.0 && !is_terminating {
             return Ok(());
         }
         self.nodes.stop(ordinal);
-        place.0 = None;
+        uids.0 = None;
         let Some(spec) = spec else {
             return Ok(());
         };
-        if is_going {
-            return self.keep(&name, uid.as_ref(), false).await;
+        if is_terminating {
+            return self.set_finalizer(&name, uid.as_ref(), false).await;
         }
         let claim = self.claims.get_opt(&format!("data-{name}")).await?;
         let Some(claim) = claim.and_then(|claim| claim.uid()) else {
             return Ok(());
         };
-        self.keep(&name, uid.as_ref(), true).await?;
-        if place.1.as_ref() != Some(&claim) {
-            self.nodes.lose_volume(ordinal);
+        self.set_finalizer(&name, uid.as_ref(), true).await?;
+        if uids.1.as_ref() != Some(&claim) {
+            self.nodes.wipe_volume(ordinal);
         }
         self.nodes.mount_secrets(&self.client, &self.namespace, CLUSTER).await;
-        let cluster_id = cluster_of(&spec);
-        for first in spec.init_containers.iter().flatten() {
-            let arguments = first.args.as_deref().unwrap_or_default();
-            if !self.nodes.prepare(ordinal, &cluster_id, arguments) {
+        let cluster_id = cluster_id_of(&spec);
+        for init_container in spec.init_containers.iter().flatten() {
+            let arguments = init_container.args.as_deref().unwrap_or_default();
+            if !self.nodes.run_init_container(ordinal, &cluster_id, arguments) {
                 return Ok(());
             }
         }
-        self.say_running(&name).await?;
-        *place = (uid, Some(claim));
+        self.mark_running(&name).await?;
+        *uids = (uid, Some(claim));
         // Before anybody can hear of the node.
         self.started
             .lock()
@@ -161,14 +161,14 @@ impl Worker {
     }
 
     /// Keeps the pod with this UID when it is deleted, or lets it go.
-    async fn keep(&self, name: &str, uid: Option<&String>, is_kept: bool) -> kube::Result<()> {
-        let finalizers: &[&str] = if is_kept { &[RUNS] } else { &[] };
+    async fn set_finalizer(&self, name: &str, uid: Option<&String>, is_set: bool) -> kube::Result<()> {
+        let finalizers: &[&str] = if is_set { &[RUNNING_FINALIZER] } else { &[] };
         let patch = json!({"metadata": {"uid": uid, "finalizers": finalizers}});
         let patched = self.pods.merge(name, &patch).await;
         patched.map(drop)
     }
 
-    async fn say_running(&self, name: &str) -> kube::Result<()> {
+    async fn mark_running(&self, name: &str) -> kube::Result<()> {
         let container = json!({"name": "node", "image": "node", "imageID": "node", "ready": true, "restartCount": 0,
             "state": {"running": {}}});
         let status = json!({"status": {"phase": "Running", "containerStatuses": [container],

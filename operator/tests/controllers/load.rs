@@ -14,34 +14,34 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use crate::process::Process;
-use crate::proxy::Manner;
+use crate::process::OperatorProcess;
+use crate::proxy::ProxyMode;
 use crate::world::{World, request_for, request_spec};
 
 /// People at work at the same moment.
-const AT_ONCE: usize = 24;
-const PATIENCE: Duration = Duration::from_mins(30);
+const CONCURRENCY: usize = 24;
+const TEST_TIMEOUT: Duration = Duration::from_mins(30);
 /// Requests of each namespace.
-const EACH: usize = 20;
+const REQUESTS_PER_NAMESPACE: usize = 20;
 
 /// What is promised, whatever the number of requests up to 10,000.
-const LONGEST: Duration = Duration::from_mins(10);
-const MOST_MIB: u64 = 256;
-const MOST_CALLS_A_SECOND: f64 = 100.0;
+const MAX_DURATION: Duration = Duration::from_mins(10);
+const MAX_MEMORY_MIB: u64 = 256;
+const MAX_CALLS_PER_SECOND: f64 = 100.0;
 /// So many more may come at once: a hundred requests are no storm.
-const BURST_OF_CALLS: f64 = 500.0;
-const LONGEST_OF_OTHERS: Duration = Duration::from_secs(5);
+const CALL_BURST: f64 = 500.0;
+const MAX_UNRELATED_LATENCY: Duration = Duration::from_secs(5);
 
 /// Approves each request as soon as the cluster has it, until `count` are published.
-async fn decide(world: &World, count: usize) {
+async fn approve_all(world: &World, count: usize) {
     let reviews = watcher(world.api::<PublishRequest>(), watcher::Config::default()).applied_objects();
     let mut published = std::collections::BTreeSet::new();
-    let mut asked = std::collections::BTreeSet::new();
-    let (done, mut undecided) = tokio::sync::mpsc::unbounded_channel::<PublishRequest>();
+    let mut queued = std::collections::BTreeSet::new();
+    let (sender, mut undecided) = tokio::sync::mpsc::unbounded_channel::<PublishRequest>();
     let reviewing = async {
         let objects = futures::stream::poll_fn(move |context| undecided.poll_recv(context));
         objects
-            .for_each_concurrent(AT_ONCE, async |object| {
+            .for_each_concurrent(CONCURRENCY, async |object| {
                 let stamp = world.stamper.review(&object, "bob", Decision::Approve);
                 let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": stamp});
                 world.add_review(&object, review).await.expect("the review is stored");
@@ -63,8 +63,8 @@ async fn decide(world: &World, count: usize) {
             let state = object.status.as_ref().and_then(|status| status.state.clone());
             match state.as_deref() {
                 Some("Published") => drop(published.insert(object.name_any())),
-                Some("PendingReview") if asked.insert(object.name_any()) => {
-                    done.send(object).expect("somebody reviews");
+                Some("PendingReview") if queued.insert(object.name_any()) => {
+                    sender.send(object).expect("somebody reviews");
                 }
                 _ => {}
             }
@@ -74,7 +74,7 @@ async fn decide(world: &World, count: usize) {
 }
 
 /// Time until a change of a namespace that has nothing to do with it is taken up.
-async fn other_namespace(world: &World, text: &str) -> Duration {
+async fn unrelated_namespace_latency(world: &World, text: &str) -> Duration {
     let (api, began) = (world.api::<ConfigNamespace>(), Instant::now());
     let patch = json!({"spec": {"description": text}});
     let changed = api.merge("payments", &patch).await;
@@ -93,19 +93,22 @@ async fn other_namespace(world: &World, text: &str) -> Duration {
 }
 
 /// Time until the cluster has a request of that namespace.
-async fn other_request(world: &World, name: &str) -> Duration {
+async fn unrelated_request_latency(world: &World, name: &str) -> Duration {
     let began = Instant::now();
-    world.ask(name, "ada", request_for(name)).await;
+    world.submit(name, "ada", request_for(name)).await;
     world.wait_state(name, "PendingReview").await;
     began.elapsed()
 }
 
 /// The longest that others had to wait, until `done`.
-async fn others(world: &World, done: CancellationToken) -> [Duration; 2] {
+async fn max_unrelated_latencies(world: &World, done: CancellationToken) -> [Duration; 2] {
     let mut longest = [Duration::ZERO; 2];
     for round in 0.. {
         let name = format!("other-{round}");
-        let took = [other_namespace(world, &name).await, other_request(world, &name).await];
+        let took = [
+            unrelated_namespace_latency(world, &name).await,
+            unrelated_request_latency(world, &name).await,
+        ];
         longest = [longest[0].max(took[0]), longest[1].max(took[1])];
         if done
             .run_until_cancelled(tokio::time::sleep(Duration::from_secs(2)))
@@ -120,17 +123,17 @@ async fn others(world: &World, done: CancellationToken) -> [Duration; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes; make many-requests runs it"]
-async fn many_requests_at_once_are_all_decided() {
+async fn many_requests_at_once_are_published_within_limits() {
     let count: usize = std::env::var("REQUESTS")
         .ok()
         .and_then(|text| text.parse().ok())
         .unwrap_or(100);
     let mut world = World::serving(1).await;
     world.stop_operator().await;
-    let proxy = world.proxy(Manner::Honest).await;
-    let operator = Process::start(&world, &proxy);
-    let namespaces = count.div_ceil(EACH);
-    let declaring = futures::stream::iter(0..namespaces).for_each_concurrent(AT_ONCE, async |number| {
+    let proxy = world.proxy(ProxyMode::Passthrough).await;
+    let operator = OperatorProcess::start(&world, &proxy);
+    let namespaces = count.div_ceil(REQUESTS_PER_NAMESPACE);
+    let declaring = futures::stream::iter(0..namespaces).for_each_concurrent(CONCURRENCY, async |number| {
         let name = format!("team-{number}");
         world
             .create_namespace(&name, &format!("/teams/{name}"), "platform")
@@ -139,19 +142,21 @@ async fn many_requests_at_once_are_all_decided() {
     });
     declaring.await;
     let (before, began) = (proxy.counts(), Instant::now());
-    let making = futures::stream::iter(0..count).for_each_concurrent(AT_ONCE, async |number| {
+    let making = futures::stream::iter(0..count).for_each_concurrent(CONCURRENCY, async |number| {
         let mut spec = request_spec("v1");
         spec.namespace_ref.name = format!("team-{}", number % namespaces);
         spec.key = format!("key-{number}");
-        world.ask(&spec.key.clone(), "ada", spec).await;
+        world.submit(&spec.key.clone(), "ada", spec).await;
     });
     let done = CancellationToken::new();
     let storm = async {
-        tokio::join!(making, decide(&world, count));
+        tokio::join!(making, approve_all(&world, count));
         done.cancel();
         began.elapsed()
     };
-    let both = tokio::time::timeout(PATIENCE, async { tokio::join!(storm, others(&world, done.clone())) });
+    let both = tokio::time::timeout(TEST_TIMEOUT, async {
+        tokio::join!(storm, max_unrelated_latencies(&world, done.clone()))
+    });
     let (took, [namespace, request]) = both.await.expect("all are decided in time");
     let mut calls = proxy.counts();
     for (what, earlier) in before {
@@ -161,7 +166,7 @@ async fn many_requests_at_once_are_all_decided() {
     #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
     let (rate, sustained) = (
         all as f64 / took.as_secs_f64(),
-        (all as f64 - BURST_OF_CALLS) / took.as_secs_f64(),
+        (all as f64 - CALL_BURST) / took.as_secs_f64(),
     );
     let mib = operator.peak_mib();
     let report = format!(
@@ -176,11 +181,11 @@ async fn many_requests_at_once_are_all_decided() {
         .write_all(report.as_bytes())
         .expect("there is somebody to read it");
     assert!(
-        took <= LONGEST
-            && mib <= MOST_MIB
-            && sustained <= MOST_CALLS_A_SECOND
-            && namespace <= LONGEST_OF_OTHERS
-            && request <= LONGEST_OF_OTHERS,
+        took <= MAX_DURATION
+            && mib <= MAX_MEMORY_MIB
+            && sustained <= MAX_CALLS_PER_SECOND
+            && namespace <= MAX_UNRELATED_LATENCY
+            && request <= MAX_UNRELATED_LATENCY,
         "more than promised: {report}"
     );
 }

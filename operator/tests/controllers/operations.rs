@@ -5,43 +5,43 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Decision, Governance, NamespaceSettings};
 use confman_api::namespace::{PublishMode, SchemaBinding, Workflow};
 use confman_crds::{PublishRequest, PublishRequestSpec, PublishRequestStatus};
-use confman_operator_testing::api::{ApiExt as _, has, json_patch};
+use confman_operator_testing::api::{ApiExt as _, has_condition, json_patch};
 use confman_operator_testing::wait::{ensure, eventually};
 use kube::api::PatchParams;
 use serde_json::{Value, json};
 
-use crate::reader::{KEY, place};
+use crate::reader::{READER_API_KEY, payments_key};
 use crate::world::{World, steps};
 
 /// A spec about `api-version`, with `more` in it.
-fn spec(more: Value) -> PublishRequestSpec {
+fn spec(overrides: Value) -> PublishRequestSpec {
     let mut spec = json!({"namespaceRef": {"name": "payments"}, "key": "api-version"});
-    crate::world::merge(&mut spec, more);
+    crate::world::merge(&mut spec, overrides);
     serde_json::from_value(spec).expect("a spec")
 }
 
 /// Asks for it as ada and approves it as bob.
-async fn publish(world: &World, name: &str, more: Value) -> PublishRequestStatus {
-    world.ask(name, "ada", spec(more)).await;
+async fn publish(world: &World, name: &str, overrides: Value) -> PublishRequestStatus {
+    world.submit(name, "ada", spec(overrides)).await;
     world.wait_state(name, "PendingReview").await;
     world.decide(name, "bob", Decision::Approve).await;
     world.wait_state(name, "Published").await.status.unwrap_or_default()
 }
 
 /// A cluster in which `/teams` is governed over HTTP, by the holder of the reader's key.
-async fn under(governance: Governance) -> World {
+async fn world_with_parent_governance(governance: Governance) -> World {
     let admins = json!({"rootAdmins": ["user:platform", "key:reader"]});
     let world = World::bootstrapped(1, admins).await;
     let teams = NamespacePath::parse("/teams").expect("a path");
     let settings = NamespaceSettings::from_governance(governance);
-    let made = world.http().set_namespace(&teams, &settings, None).await;
-    assert!(matches!(made, Ok(GovernedResult::InForce(_))), "{made:?}");
+    let created = world.http_client().set_namespace(&teams, &settings, None).await;
+    assert!(matches!(created, Ok(GovernedResult::InForce(_))), "{created:?}");
     world.declare_payments(json!({})).await;
     world
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_is_deleted_and_brought_back() {
+async fn deleted_key_is_restored_by_rollback() {
     let world = World::serving(1).await;
     publish(
         &world,
@@ -65,7 +65,7 @@ async fn a_key_is_deleted_and_brought_back() {
     assert_eq!(read["value"], json!({"a": 1, "b": 2}));
 
     world
-        .ask(
+        .submit(
             "nowhere",
             "ada",
             spec(json!({"operation": "Rollback", "toVersion": 99})),
@@ -76,16 +76,19 @@ async fn a_key_is_deleted_and_brought_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draft_of_any_size_is_published_by_its_digest() {
+async fn large_draft_is_published_by_digest() {
     let editors = Governance {
         roles: serde_json::from_value(json!({"editor": ["key:reader"]})).expect("roles"),
         ..Governance::inherited()
     };
-    let world = under(editors).await;
-    let (path, key) = place("api-version");
+    let world = world_with_parent_governance(editors).await;
+    let (path, key) = payments_key("api-version");
     let large = "x".repeat(300 * 1024);
     let value = NewValue::Text(large.clone());
-    let draft = world.http().write_draft(&path, &key, value, Precondition::Any).await;
+    let draft = world
+        .http_client()
+        .write_draft(&path, &key, value, Precondition::Any)
+        .await;
     let digest = draft.expect("editors write drafts").digest.to_string();
     let status = publish(
         &world,
@@ -103,7 +106,7 @@ async fn a_draft_of_any_size_is_published_by_its_digest() {
 
     let other = format!("sha256:{}", "0".repeat(64));
     world
-        .ask(
+        .submit(
             "lost",
             "ada",
             spec(json!({"operation": "Put", "draft": {"digest": other}})),
@@ -113,22 +116,22 @@ async fn a_draft_of_any_size_is_published_by_its_digest() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_approved_waits_for_a_publisher_where_the_namespace_says_so() {
+async fn manual_publishing_waits_for_publisher() {
     let manual = Workflow {
         publish: Some(PublishMode::Manual),
         ..Workflow::REVIEWED
     };
-    let world = under(Governance {
+    let world = world_with_parent_governance(Governance {
         workflow: Some(manual),
         ..Governance::inherited()
     })
     .await;
-    let pending = world.pending("manual", "v2").await;
+    let pending = world.submit_pending("manual", "v2").await;
     let status = pending.status.unwrap_or_default();
     assert_eq!(status.eligible_approvers, ["user:bob", "user:cleo", "user:platform"]);
     world.decide("manual", "bob", Decision::Approve).await;
     let approved = world.wait_state("manual", "Approved").await;
-    assert!(has(
+    assert!(has_condition(
         &approved.status.clone().unwrap_or_default().conditions,
         "Approved",
         "True"
@@ -164,9 +167,9 @@ async fn what_is_approved_waits_for_a_publisher_where_the_namespace_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_the_schema_does_not_allow_is_told_by_its_place() {
+async fn schema_violation_is_reported_with_pointer() {
     let schema = json!({"properties": {"api-version": {"pattern": "^v"}}}).to_string();
-    let world = under(Governance {
+    let world = world_with_parent_governance(Governance {
         schema: Some(SchemaBinding::Inline(schema)),
         ..Governance::inherited()
     })
@@ -180,13 +183,13 @@ async fn what_the_schema_does_not_allow_is_told_by_its_place() {
         .map(|violation| violation.pointer.as_str())
         .collect();
     assert_eq!(pointers, ["/api-version"]);
-    assert!(has(&status.conditions, "Stalled", "True"));
+    assert!(has_condition(&status.conditions, "Stalled", "True"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_is_in_no_status_and_not_on_the_page_of_the_operator() {
+async fn secret_is_absent_from_status_and_debug_page() {
     let schema = json!({"properties": {"api-version": {"x-confman-sensitive": true}}}).to_string();
-    let world = under(Governance {
+    let world = world_with_parent_governance(Governance {
         schema: Some(SchemaBinding::Inline(schema)),
         roles: serde_json::from_value(json!({"editor": ["key:reader"]})).expect("roles"),
         ..Governance::inherited()
@@ -194,9 +197,12 @@ async fn a_secret_is_in_no_status_and_not_on_the_page_of_the_operator() {
     .await;
     world.create_request("plain", "ada", "open-sesame").await;
     world.wait_reason("plain", "PlainSecretInObject").await;
-    let (path, key) = place("api-version");
+    let (path, key) = payments_key("api-version");
     let secret = NewValue::SecretRef("vault://payments/stripe#key".to_owned());
-    let draft = world.http().write_draft(&path, &key, secret, Precondition::Any).await;
+    let draft = world
+        .http_client()
+        .write_draft(&path, &key, secret, Precondition::Any)
+        .await;
     let digest = draft.expect("editors write drafts").digest.to_string();
     let status = publish(
         &world,
@@ -207,17 +213,17 @@ async fn a_secret_is_in_no_status_and_not_on_the_page_of_the_operator() {
     assert_eq!(status.diff.as_deref(), Some(" a secret value, which is not shown: add"));
     let text = serde_json::to_string(&status).expect("a status is JSON");
     assert!(!text.contains("stripe"), "{text}");
-    let page = world.page().await.to_string();
+    let page = world.debug_page().await.to_string();
     assert!(page.contains(r#""name":"plain""#), "{page}");
-    for hidden in ["stripe", "open-sesame", KEY] {
+    for hidden in ["stripe", "open-sesame", READER_API_KEY] {
         assert!(!page.contains(hidden), "{page}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_object_may_hold_the_address_of_a_secret() {
+async fn request_object_may_hold_secret_reference() {
     let schema = json!({"properties": {"api-version": {"x-confman-encrypted": true, "x-confman-secret-ref": true}}});
-    let world = under(Governance {
+    let world = world_with_parent_governance(Governance {
         schema: Some(SchemaBinding::Inline(schema.to_string())),
         ..Governance::inherited()
     })
@@ -229,11 +235,11 @@ async fn an_object_may_hold_the_address_of_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn decided_requests_go_when_the_cluster_says_so_and_no_tool_keeps_them() {
+async fn finished_requests_expire_unless_tracked_by_gitops() {
     let world = World::bootstrapped(1, json!({"requests": {"ttlAfterFinished": "1s"}})).await;
     world.declare_payments(json!({})).await;
     for name in ["tracked", "loose", "open"] {
-        world.pending(name, name).await;
+        world.submit_pending(name, name).await;
     }
     let track = json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": "apps:confman.io/PublishRequest:apps/tracked"}}});
     let api = world.api::<PublishRequest>();

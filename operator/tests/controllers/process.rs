@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command, Stdio};
 
-use confman_operator::courier::Elsewhere;
+use confman_operator::courier::AddressOverride;
 use serde_json::json;
 use tempfile::NamedTempFile;
 
@@ -10,25 +10,25 @@ use crate::proxy::Proxy;
 use crate::world::{CLUSTER, World};
 
 /// Killed when it is dropped.
-pub(crate) struct Process {
+pub(crate) struct OperatorProcess {
     child: Child,
     _kubeconfig: NamedTempFile,
 }
 
-impl Process {
+impl OperatorProcess {
     /// Starts one that reaches the API server through `proxy`.
     pub(crate) fn start(world: &World, proxy: &Proxy) -> Self {
-        Self::start_towards(world, proxy, &world.nodes.elsewhere(&world.namespace, CLUSTER))
+        Self::start_with_nodes(world, proxy, &world.nodes.address_overrides(&world.namespace, CLUSTER))
     }
 
     /// The same, with the nodes `elsewhere`.
-    pub(crate) fn start_towards(world: &World, proxy: &Proxy, elsewhere: &Elsewhere) -> Self {
+    pub(crate) fn start_with_nodes(world: &World, proxy: &Proxy, addresses: &AddressOverride) -> Self {
         let kubeconfig = NamedTempFile::new().expect("a temporary file");
         let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
             "clusters": [{"name": "proxy", "cluster": {"server": proxy.url}}], "users": [{"name": "proxy", "user": {}}],
             "contexts": [{"name": "proxy", "context": {"cluster": "proxy", "user": "proxy"}}]});
         std::fs::write(&kubeconfig, config.to_string()).expect("it can be written");
-        let nodes: Vec<_> = elsewhere
+        let nodes: Vec<_> = addresses
             .nodes
             .iter()
             .map(|node| format!("{}|{}", node.courier_url, node.peer_address))
@@ -43,7 +43,7 @@ impl Process {
                 "--unguarded",
             ])
             .args(["--namespace", &world.namespace, "--watch-namespace", &world.namespace])
-            .args(["--nodes", &format!("{}={}", elsewhere.cluster, nodes.join(","))])
+            .args(["--nodes", &format!("{}={}", addresses.cluster, nodes.join(","))])
             .env("KUBECONFIG", kubeconfig.path())
             .env("CONFMAN_LOG", "warn")
             .stdout(Stdio::null())
@@ -74,7 +74,7 @@ impl Process {
     }
 }
 
-impl Drop for Process {
+impl Drop for OperatorProcess {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

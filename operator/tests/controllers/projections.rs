@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::world::{World, request_for, request_spec};
 
 /// Polling would take minutes.
-const SOON: Duration = Duration::from_secs(10);
+const MAX_LATENCY: Duration = Duration::from_secs(10);
 
 async fn wait_data(world: &World, name: &str, file: &str, text: &str) -> ConfigMap {
     eventually(&format!("{name} holds {text}"), async || {
@@ -30,7 +30,7 @@ async fn wait_projected(world: &World, reason: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_config_map_follows_what_is_published_and_nothing_else() {
+async fn config_map_follows_published_values_and_reverts_edits() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"},
         {"configMapName": "whole", "format": "json", "effective": true}]});
@@ -39,7 +39,7 @@ async fn a_config_map_follows_what_is_published_and_nothing_else() {
     world.publish("first", "v1").await;
     let began = Instant::now();
     let files = wait_data(&world, "files", "api-version", "v1").await;
-    assert!(began.elapsed() < SOON, "{:?}", began.elapsed());
+    assert!(began.elapsed() < MAX_LATENCY, "{:?}", began.elapsed());
     wait_data(&world, "whole", "config.json", r#""api-version": "v1""#).await;
     let revision: u64 = files.annotations()["confman.io/revision"].parse().expect("a log index");
     assert!(revision > 0 && files.annotations()["confman.io/digest"].starts_with("sha256:"));
@@ -69,13 +69,13 @@ async fn a_config_map_follows_what_is_published_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_config_map_follows_what_is_published_while_an_edit_of_its_namespace_is_refused() {
+async fn config_map_keeps_updating_while_namespace_edit_is_rejected() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
     world.create_payments(projections).await;
     wait_projected(&world, "Projected").await;
-    let refused = json!({"owner": "mallory", "projections": [{"configMapName": "other", "format": "json"}]});
-    world.change_namespace("payments", "mallory", refused).await;
+    let rejected_edit = json!({"owner": "mallory", "projections": [{"configMapName": "other", "format": "json"}]});
+    world.change_namespace("payments", "mallory", rejected_edit).await;
     world.wait_namespace("payments", "Stalled").await;
     world.publish("first", "v1").await;
     wait_data(&world, "files", "api-version", "v1").await;
@@ -84,20 +84,20 @@ async fn a_config_map_follows_what_is_published_while_an_edit_of_its_namespace_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_that_cannot_be_rendered_is_warned_about_and_stops_no_other() {
+async fn unrenderable_key_warns_without_blocking_others() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "shell", "format": "dotenv"},
         {"configMapName": "docker", "format": "dotenv", "dialect": "docker", "fileName": ".env"},
         {"configMapName": "java", "format": "properties", "fileName": "application.properties"}]});
     world.create_payments(projections).await;
     wait_projected(&world, "Projected").await;
-    world.ask("uid", "ada", request_for("UID")).await;
+    world.submit("uid", "ada", request_for("UID")).await;
     world.wait_state("uid", "PendingReview").await;
     world.decide("uid", "bob", Decision::Approve).await;
     world.wait_state("uid", "Published").await;
     let warnings = world.request("uid").await.status.expect("a status").warnings;
-    let is_told = matches!(&warnings[..], [only] if only.message.contains("the dotenv projection of /"));
-    assert!(is_told, "{warnings:?}");
+    let is_reported = matches!(&warnings[..], [only] if only.message.contains("the dotenv projection of /"));
+    assert!(is_reported, "{warnings:?}");
     world.publish("later", "v 1").await;
     wait_data(&world, "shell", "config.env", "api_version='v 1'\n").await;
     wait_data(&world, "docker", ".env", "UID=v1\napi_version=v 1\n").await;
@@ -110,17 +110,17 @@ async fn a_key_that_cannot_be_rendered_is_warned_about_and_stops_no_other() {
 
     let deny = json!({"workflow": {"warnings": "deny"}});
     world.change_namespace("payments", "platform", deny).await;
-    let is_seen =
+    let is_observed =
         |it: &ConfigNamespace| it.status.as_ref().and_then(|it| it.observed_generation) == it.metadata.generation;
-    world.api().wait("payments", "declared", is_seen).await;
-    world.ask("ifs", "ada", request_for("IFS")).await;
+    world.api().wait_until("payments", "declared", is_observed).await;
+    world.submit("ifs", "ada", request_for("IFS")).await;
     let message = world.wait_reason("ifs", "WarningsDenied").await;
     let warnings = world.request("ifs").await.status.expect("a status").warnings;
     assert!(message.contains("IFS") && warnings.len() == 1, "{message} {warnings:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
+async fn foreign_config_map_is_never_adopted() {
     let world = World::bootstrapped(1, json!({})).await;
     let own = json!({"metadata": {"name": "files"}, "data": {"mine": "1"}});
     let own: ConfigMap = serde_json::from_value(own).expect("a ConfigMap");
@@ -138,7 +138,7 @@ async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_that_are_too_many_for_a_config_map_are_reported_and_never_cut() {
+async fn oversized_projection_is_reported_not_truncated() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
     world.create_payments(projections).await;
@@ -149,7 +149,7 @@ async fn values_that_are_too_many_for_a_config_map_are_reported_and_never_cut() 
         let mut spec = request_spec(&large);
         spec.key = format!("large-{number}");
         let name = spec.key.clone();
-        world.ask(&name, "ada", spec).await;
+        world.submit(&name, "ada", spec).await;
         world.wait_state(&name, "PendingReview").await;
         world.decide(&name, "bob", Decision::Approve).await;
     }
@@ -165,28 +165,28 @@ async fn values_that_are_too_many_for_a_config_map_are_reported_and_never_cut() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
+async fn http_changes_appear_promptly_in_kubernetes() {
     let both = json!({"defaults": {"workflow": {"channels": ["kubernetes", "http"]}}});
     let world = World::bootstrapped(1, both).await;
     let roles = json!({"roles": {"editor": ["key:reader", "user:ada"], "publisher": ["user:bob"]}});
     world.declare_payments(roles).await;
-    world.pending("by-object", "v1").await;
+    world.submit_pending("by-object", "v1").await;
 
     // A request without an object shows as a number, and who asked for it as an event.
     let http = world.reader(1);
-    let ask = async |key: String| {
+    let submit = async |key: String| {
         let body = json!({"namespace": "/teams/payments", "key": key, "value": "blue"});
         let body = serde_json::from_value(body).expect("a request");
         http.open_request(&body).await.expect("an editor may ask");
     };
     // The cluster is followed a moment after the namespace is declared: whoever asks before is counted, not named.
-    let (mut looks, mut open) = (0, 1);
+    let (mut polls, mut open) = (0, 1);
     eventually("the actor is named", async || {
-        if looks % 40 == 0 {
-            ask(format!("colour-{open}")).await;
+        if polls % 40 == 0 {
+            submit(format!("colour-{open}")).await;
             open += 1;
         }
-        looks += 1;
+        polls += 1;
         let events = world.events().await.into_iter();
         let notes: Vec<_> = events.filter_map(|event| event.note).collect();
         let found = notes
@@ -195,7 +195,7 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
         if found { Ok(()) } else { Err(notes) }
     })
     .await;
-    ask("size".to_owned()).await;
+    submit("size".to_owned()).await;
     let began = Instant::now();
     let pending = eventually("every request is counted", async || {
         let object = world.api::<ConfigNamespace>().must_get("payments").await;
@@ -210,7 +210,7 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
 
     // A review that did not come through the object shows in it.
     let object = world.request("by-object").await;
-    let courier = world.courier().await;
+    let client = world.operator_client().await;
     let id = confman_api::ids::RequestId::parse(&object.uid().expect("a uid")).expect("an id");
     let stamp = world.stamper.review(&object, "bob", Decision::Approve);
     let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": stamp,
@@ -222,10 +222,13 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
         review: confman_api::internal::ReviewOf::Stamped(Box::new(signed)),
         verdict: None,
     };
-    courier.review(&relayed).await.expect("bob may approve");
+    client.review(&relayed).await.expect("bob may approve");
     let began = Instant::now();
     world.wait_state("by-object", "Published").await;
     let published = began.elapsed();
     eprintln!("seen after {pending:?} and {published:?}");
-    assert!(pending < SOON && published < SOON, "{pending:?} {published:?}");
+    assert!(
+        pending < MAX_LATENCY && published < MAX_LATENCY,
+        "{pending:?} {published:?}"
+    );
 }

@@ -17,50 +17,50 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-const MOST_BYTES: usize = 64 << 20;
+const MAX_BODY_BYTES: usize = 64 << 20;
 
 /// Where the operator finds the API server, and what has passed there.
 pub(crate) struct Proxy {
     pub(crate) url: String,
-    seen: Arc<Seen>,
-    serving: tokio::task::JoinHandle<()>,
+    state: Arc<ProxyState>,
+    task: tokio::task::JoinHandle<()>,
 }
 
 /// What it does beside passing on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Manner {
-    Honest,
+pub(crate) enum ProxyMode {
+    Passthrough,
     /// Every few calls one goes wrong.
     Faulty,
     /// The first so many calls that write each thing are told that somebody else was quicker.
     Conflicts(usize),
     /// From a certain call on nobody hears anything.
-    Ends(Ending),
+    CrashAt(CrashPoint),
 }
 
 /// The last call that matters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Ending {
+pub(crate) struct CrashPoint {
     /// The how manieth it is, of those that count.
-    pub(crate) call: usize,
+    pub(crate) position: usize,
     /// Whether it still happens.
-    pub(crate) happens: bool,
+    pub(crate) is_forwarded: bool,
     /// Part of the path of those that count.
-    pub(crate) about: String,
+    pub(crate) path_fragment: String,
     /// Whether only those count that change something.
     pub(crate) only_writes: bool,
 }
 
-struct Seen {
+struct ProxyState {
     client: Client,
-    manner: Manner,
+    mode: ProxyMode,
     /// Cancelled when every connection that is open falls silent.
-    open: Mutex<CancellationToken>,
-    asked: AtomicUsize,
+    connections: Mutex<CancellationToken>,
+    matched: AtomicUsize,
     watched: AtomicUsize,
     listed: AtomicUsize,
     /// The next fault of each sort of call about each thing.
-    next: Mutex<BTreeMap<String, usize>>,
+    next_fault: Mutex<BTreeMap<String, usize>>,
     counts: Mutex<BTreeMap<String, usize>>,
     calls: Mutex<BTreeMap<String, usize>>,
     lists: Mutex<BTreeMap<String, Bytes>>,
@@ -107,28 +107,28 @@ const FAULTS: [Option<Fault>; 13] = [
 
 impl Proxy {
     /// Passes on to the API server of `config`, in the name that stands there.
-    pub(crate) async fn start(config: Config, manner: Manner) -> Self {
+    pub(crate) async fn start(config: Config, mode: ProxyMode) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
         let mut config = config;
         config.default_retry = false;
-        let seen = Arc::new(Seen {
+        let state = Arc::new(ProxyState {
             client: Client::try_from(config).expect("a client can be built"),
-            manner,
-            open: Mutex::default(),
-            asked: AtomicUsize::new(0),
+            mode,
+            connections: Mutex::default(),
+            matched: AtomicUsize::new(0),
             watched: AtomicUsize::new(0),
             listed: AtomicUsize::new(0),
-            next: Mutex::default(),
+            next_fault: Mutex::default(),
             counts: Mutex::default(),
             calls: Mutex::default(),
             lists: Mutex::default(),
         });
-        let router = Router::new().fallback(pass).with_state(Arc::clone(&seen));
-        let serving = tokio::spawn(async move {
+        let router = Router::new().fallback(handle).with_state(Arc::clone(&state));
+        let task = tokio::spawn(async move {
             axum::serve(listener, router).await.expect("it serves until the end");
         });
-        Self { url, seen, serving }
+        Self { url, state, task }
     }
 
     /// How to reach the API server through this.
@@ -138,7 +138,7 @@ impl Proxy {
 
     /// Calls so far, by what was asked, and faults by their kind.
     pub(crate) fn counts(&self) -> BTreeMap<String, usize> {
-        self.seen.counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.state.counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Calls so far that change something, other than the lease.
@@ -156,52 +156,53 @@ impl Proxy {
 
     /// How often the API server was asked for exactly this, such as `GET configmaps/one`.
     pub(crate) fn calls(&self, call: &str) -> usize {
-        let calls = self.seen.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        let calls = self.state.calls.lock().unwrap_or_else(PoisonError::into_inner);
         calls.get(call).copied().unwrap_or(0)
     }
 
-    /// Waits until nothing is heard any more, as its [`Ending`] says.
-    pub(crate) async fn ended(&self) {
-        self.seen.open().cancelled_owned().await;
+    /// Waits until nothing is heard any more, as its [`CrashPoint`] says.
+    pub(crate) async fn wait_for_crash(&self) {
+        self.state.connection_token().cancelled_owned().await;
     }
 
     /// Nothing comes over the connections that are open now, which stay open; new ones work.
     pub(crate) fn freeze(&self) {
-        let mut open = self.seen.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.state.connections.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut *open).cancel();
     }
 }
 
 impl Drop for Proxy {
     fn drop(&mut self) {
-        self.serving.abort();
+        self.task.abort();
     }
 }
 
-impl Seen {
-    fn open(&self) -> CancellationToken {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner).clone()
+impl ProxyState {
+    fn connection_token(&self) -> CancellationToken {
+        self.connections.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn is_faulty(&self) -> bool {
-        self.manner == Manner::Faulty
+        self.mode == ProxyMode::Faulty
     }
 
     /// Whether this is the last call, and if so whether it happens.
-    fn ends_with(&self, request: &Request) -> Option<bool> {
-        let Manner::Ends(ending) = &self.manner else {
+    fn check_crash_point(&self, request: &Request) -> Option<bool> {
+        let ProxyMode::CrashAt(crash_point) = &self.mode else {
             return None;
         };
         let path = request.uri().path();
-        let is_look = request.method() == Method::GET;
+        let is_read = request.method() == Method::GET;
         // Who leads is another matter, unless it is the matter.
-        let fits = path.contains(&ending.about) && path.contains("/leases") == ending.about.contains("/leases");
-        let counts = fits && !(ending.only_writes && is_look);
-        let is_last = counts && self.asked.fetch_add(1, Ordering::Relaxed) + 1 == ending.call;
-        is_last.then_some(ending.happens)
+        let fits = path.contains(&crash_point.path_fragment)
+            && path.contains("/leases") == crash_point.path_fragment.contains("/leases");
+        let counts = fits && !(crash_point.only_writes && is_read);
+        let is_last = counts && self.matched.fetch_add(1, Ordering::Relaxed) + 1 == crash_point.position;
+        is_last.then_some(crash_point.is_forwarded)
     }
 
-    fn note(&self, request: &Request) {
+    fn record_call(&self, request: &Request) {
         let place = request.uri().path().split("/namespaces/").nth(1);
         let object = place
             .and_then(|place| place.split_once('/'))
@@ -216,16 +217,16 @@ impl Seen {
     }
 
     /// The lease is passed on as it is: who leads has tests of its own.
-    fn fault(&self, request: &Request) -> Option<Fault> {
+    fn pick_fault(&self, request: &Request) -> Option<Fault> {
         let is_read = request.method() == Method::GET;
         if request.uri().path().contains("/leases") {
             return None;
         }
-        if let Manner::Conflicts(most) = self.manner {
-            let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        if let ProxyMode::Conflicts(max_conflicts) = self.mode {
+            let mut next = self.next_fault.lock().unwrap_or_else(PoisonError::into_inner);
             let calls = next.entry(request.uri().path().to_owned()).or_default();
             *calls += usize::from(!is_read);
-            return (!is_read && *calls <= most).then_some(Fault::Refused(StatusCode::CONFLICT));
+            return (!is_read && *calls <= max_conflicts).then_some(Fault::Refused(StatusCode::CONFLICT));
         }
         if !self.is_faulty() {
             return None;
@@ -233,10 +234,10 @@ impl Seen {
         if is_list(request) {
             return LIST_FAULTS[self.listed.fetch_add(1, Ordering::Relaxed) % LIST_FAULTS.len()];
         }
-        let about = format!("{is_read} {}", request.uri().path());
-        let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = format!("{is_read} {}", request.uri().path());
+        let mut next = self.next_fault.lock().unwrap_or_else(PoisonError::into_inner);
         let first = next.len();
-        let next = next.entry(about).or_insert(first);
+        let next = next.entry(key).or_insert(first);
         let fault = FAULTS[*next % FAULTS.len()];
         *next += 1;
         let fault = fault?;
@@ -250,7 +251,7 @@ fn is_list(request: &Request) -> bool {
 }
 
 /// `PATCH publishrequests/status` of a path such as `/apis/confman.io/v1alpha1/namespaces/apps/publishrequests/one/status`.
-fn name(request: &Request) -> String {
+fn request_label(request: &Request) -> String {
     let mut parts = request
         .uri()
         .path()
@@ -262,38 +263,38 @@ fn name(request: &Request) -> String {
     format!("{} {resource}{below}", request.method())
 }
 
-async fn pass(State(seen): State<Arc<Seen>>, request: Request) -> Response {
-    let open = seen.open();
-    match open.run_until_cancelled(answer(&seen, request, &open)).await {
-        Some(answer) => answer,
+async fn handle(State(state): State<Arc<ProxyState>>, request: Request) -> Response {
+    let open = state.connection_token();
+    match open.run_until_cancelled(respond(&state, request, &open)).await {
+        Some(response) => response,
         None => std::future::pending().await,
     }
 }
 
-async fn answer(seen: &Seen, request: Request, open: &CancellationToken) -> Response {
+async fn respond(state: &ProxyState, request: Request, open: &CancellationToken) -> Response {
     if request.uri().query().is_some_and(|query| query.contains("watch=true")) {
-        return watch(seen, request, open.clone()).await;
+        return watch(state, request, open.clone()).await;
     }
-    seen.count(name(&request));
-    seen.note(&request);
-    if let Some(happens) = seen.ends_with(&request) {
-        if happens {
-            drop(forward(seen, request).await);
+    state.count(request_label(&request));
+    state.record_call(&request);
+    if let Some(is_forwarded) = state.check_crash_point(&request) {
+        if is_forwarded {
+            drop(forward(state, request).await);
         }
         open.cancel();
         return std::future::pending().await;
     }
-    let (fault, path) = (seen.fault(&request), request.uri().to_string());
+    let (fault, path) = (state.pick_fault(&request), request.uri().to_string());
     if let Some(fault) = fault.filter(|fault| *fault != Fault::Stale) {
-        seen.count(format!("{fault:?}"));
+        state.count(format!("{fault:?}"));
     }
     match fault {
-        Some(Fault::Refused(status)) => return refused(status),
+        Some(Fault::Refused(status)) => return error_response(status),
         Some(Fault::Slow) => tokio::time::sleep(Duration::from_millis(1500)).await,
         Some(Fault::Stale) => {
-            let lists = seen.lists.lock().unwrap_or_else(PoisonError::into_inner);
+            let lists = state.lists.lock().unwrap_or_else(PoisonError::into_inner);
             if let Some(old) = lists.get(&path) {
-                seen.count("Stale".to_owned());
+                state.count("Stale".to_owned());
                 return ([(header::CONTENT_TYPE, "application/json")], old.clone()).into_response();
             }
         }
@@ -301,31 +302,31 @@ async fn answer(seen: &Seen, request: Request, open: &CancellationToken) -> Resp
         Some(Fault::AnswerLost) | None => {}
     }
     let is_listing = is_list(&request);
-    let (status, body) = forward(seen, request).await;
+    let (status, body) = forward(state, request).await;
     if fault == Some(Fault::AnswerLost) {
         let broken = futures::stream::iter([Err::<Bytes, _>(std::io::Error::other("the connection broke"))]);
         return Body::from_stream(broken).into_response();
     }
-    let bytes = to_bytes(body, MOST_BYTES).await.unwrap_or_default();
+    let bytes = to_bytes(body, MAX_BODY_BYTES).await.unwrap_or_default();
     if is_listing && status == StatusCode::OK {
-        let mut lists = seen.lists.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lists = state.lists.lock().unwrap_or_else(PoisonError::into_inner);
         lists.insert(path, bytes.clone());
     }
     (status, [(header::CONTENT_TYPE, "application/json")], bytes).into_response()
 }
 
-fn refused(status: StatusCode) -> Response {
-    (status, axum::Json(refusal(status))).into_response()
+fn error_response(status: StatusCode) -> Response {
+    (status, axum::Json(failure_status(status))).into_response()
 }
 
-fn refusal(status: StatusCode) -> Value {
+fn failure_status(status: StatusCode) -> Value {
     json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": status.as_u16(),
         "reason": status.canonical_reason().unwrap_or_default().replace(' ', ""), "message": "the proxy says no"})
 }
 
-async fn forward(seen: &Seen, request: Request) -> (StatusCode, Body) {
+async fn forward(state: &ProxyState, request: Request) -> (StatusCode, Body) {
     let (parts, body) = request.into_parts();
-    let bytes = to_bytes(body, MOST_BYTES).await.unwrap_or_default();
+    let bytes = to_bytes(body, MAX_BODY_BYTES).await.unwrap_or_default();
     let mut passed = http::Request::builder().method(parts.method).uri(parts.uri);
     for name in [header::ACCEPT, header::CONTENT_TYPE] {
         if let Some(value) = parts.headers.get(&name) {
@@ -333,45 +334,45 @@ async fn forward(seen: &Seen, request: Request) -> (StatusCode, Body) {
         }
     }
     let passed = passed.body(kube::client::Body::from(bytes)).expect("a request");
-    match seen.client.send(passed).await {
-        Ok(answer) => (answer.status(), Body::new(answer.into_body())),
+    match state.client.send(passed).await {
+        Ok(response) => (response.status(), Body::new(response.into_body())),
         Err(error) => (StatusCode::BAD_GATEWAY, Body::from(error.to_string())),
     }
 }
 
 /// Every third watch is too old to begin; the others tell each event twice, and the one before once more behind it.
-async fn watch(seen: &Seen, request: Request, open: CancellationToken) -> Response {
-    seen.count(format!("WATCH {}", name(&request)));
-    if seen.is_faulty() && seen.watched.fetch_add(1, Ordering::Relaxed) % 3 == 2 {
-        seen.count("WatchGone".to_owned());
+async fn watch(state: &ProxyState, request: Request, open: CancellationToken) -> Response {
+    state.count(format!("WATCH {}", request_label(&request)));
+    if state.is_faulty() && state.watched.fetch_add(1, Ordering::Relaxed) % 3 == 2 {
+        state.count("WatchGone".to_owned());
         // As the API server says it: the watch begins, and its only event is that it cannot go on.
-        let event = json!({"type": "ERROR", "object": refusal(StatusCode::GONE)});
+        let event = json!({"type": "ERROR", "object": failure_status(StatusCode::GONE)});
         return format!("{event}\n").into_response();
     }
-    let (status, body) = forward(seen, request).await;
-    if !seen.is_faulty() {
-        let told = futures::stream::unfold((body.into_data_stream(), open), |(mut told, open)| async move {
-            let next = open.run_until_cancelled(told.next()).await;
+    let (status, body) = forward(state, request).await;
+    if !state.is_faulty() {
+        let events = futures::stream::unfold((body.into_data_stream(), open), |(mut events, open)| async move {
+            let next = open.run_until_cancelled(events.next()).await;
             match next {
-                Some(next) => next.map(|piece| (piece, (told, open))),
+                Some(next) => next.map(|chunk| (chunk, (events, open))),
                 // It does not end either.
                 None => std::future::pending().await,
             }
         });
-        return (status, Body::from_stream(told)).into_response();
+        return (status, Body::from_stream(events)).into_response();
     }
     let (mut rest, mut last) = (Vec::new(), Vec::new());
-    let told = body.into_data_stream().map_ok(move |piece| {
-        rest.extend_from_slice(&piece);
-        let mut told = Vec::new();
+    let events = body.into_data_stream().map_ok(move |chunk| {
+        rest.extend_from_slice(&chunk);
+        let mut events = Vec::new();
         while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
             let event: Vec<u8> = rest.drain(..=end).collect();
             for again in [&event, &event, &last, &event] {
-                told.extend_from_slice(again);
+                events.extend_from_slice(again);
             }
             last = event;
         }
-        Bytes::from(told)
+        Bytes::from(events)
     });
-    (status, Body::from_stream(told.boxed())).into_response()
+    (status, Body::from_stream(events.boxed())).into_response()
 }

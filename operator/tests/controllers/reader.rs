@@ -8,14 +8,14 @@ use serde_json::Value;
 use crate::world::World;
 
 /// The API key of the reader.
-pub(crate) const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
+pub(crate) const READER_API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 
 impl World {
     /// A client like that of a pod which reads, for the first `count` nodes.
     pub(crate) fn reader(&self, count: u8) -> Client {
         let options = ClientOptions {
             endpoints: (0..count).map(|ordinal| self.nodes.http_url(ordinal)).collect(),
-            credential: Credential::ApiKey(KEY.to_owned()),
+            credential: Credential::ApiKey(READER_API_KEY.to_owned()),
             ca_pem: None,
             timeout: std::time::Duration::from_secs(5),
         };
@@ -23,21 +23,21 @@ impl World {
     }
 
     /// The same for every node, reading what is there now.
-    pub(crate) fn http(&self) -> Client {
+    pub(crate) fn http_client(&self) -> Client {
         self.reader(self.nodes.count())
             .with_consistency(Consistency::Linearizable)
     }
 
     /// What a pod reads over HTTP.
     pub(crate) async fn read(&self, key: &str) -> Option<Value> {
-        let (path, key) = place(key);
-        let view = self.http().value(&path, &key).await.expect("it can be read");
+        let (path, key) = payments_key(key);
+        let view = self.http_client().value(&path, &key).await.expect("it can be read");
         view.map(|view| serde_json::to_value(view).expect("a view is JSON"))
     }
 }
 
 /// A key of `/teams/payments`.
-pub(crate) fn place(key: &str) -> (NamespacePath, ConfigKey) {
+pub(crate) fn payments_key(key: &str) -> (NamespacePath, ConfigKey) {
     let path = NamespacePath::parse("/teams/payments").expect("a path");
     (path, ConfigKey::parse(key).expect("a key"))
 }

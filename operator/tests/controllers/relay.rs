@@ -14,68 +14,68 @@ use tokio_util::task::AbortOnDropHandle;
 
 /// Its connections end when it is dropped.
 pub(crate) struct Relay {
-    line: Arc<Line>,
+    state: Arc<RelayState>,
     _serving: AbortOnDropHandle<()>,
 }
 
-struct Line {
+struct RelayState {
     node: SocketAddr,
-    pieces_left: AtomicUsize,
-    silent: CancellationToken,
+    chunks_left: AtomicUsize,
+    hung: CancellationToken,
 }
 
 impl Relay {
     /// Puts itself before `node`. So many `pieces` arrive there, and the last one gets no answer.
-    pub(crate) async fn before(node: &mut NodeAddress, pieces: usize) -> Self {
-        let line = Arc::new(Line {
+    pub(crate) async fn intercept(node: &mut NodeAddress, chunks: usize) -> Self {
+        let state = Arc::new(RelayState {
             node: node
                 .courier_url
                 .trim_start_matches("https://")
                 .parse()
                 .expect("an address"),
-            pieces_left: AtomicUsize::new(pieces),
-            silent: CancellationToken::new(),
+            chunks_left: AtomicUsize::new(chunks),
+            hung: CancellationToken::new(),
         });
-        let listener = TcpListener::bind((line.node.ip(), 0)).await.expect("a port is free");
+        let listener = TcpListener::bind((state.node.ip(), 0)).await.expect("a port is free");
         node.courier_url = format!("https://{}", listener.local_addr().expect("it is bound"));
-        let shared = Arc::clone(&line);
+        let shared = Arc::clone(&state);
         let serving = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((operator, _)) = listener.accept().await {
-                connections.spawn(Arc::clone(&shared).carry(operator));
+                connections.spawn(Arc::clone(&shared).forward(operator));
             }
         });
         Self {
-            line,
+            state,
             _serving: AbortOnDropHandle::new(serving),
         }
     }
 
     /// Waits for the last piece.
-    pub(crate) async fn ended(&self) {
-        self.line.silent.cancelled().await;
+    pub(crate) async fn wait_for_hang(&self) {
+        self.state.hung.cancelled().await;
     }
 }
 
-impl Line {
-    async fn carry(self: Arc<Self>, operator: TcpStream) -> io::Result<()> {
+impl RelayState {
+    async fn forward(self: Arc<Self>, operator: TcpStream) -> io::Result<()> {
         let (mut from_node, mut to_node) = TcpStream::connect(self.node).await?.into_split();
         let (mut from_operator, mut to_operator) = operator.into_split();
-        let answers = self
-            .silent
+        let responses = self
+            .hung
             .run_until_cancelled(io::copy(&mut from_node, &mut to_operator));
-        let calls = async {
-            let mut piece = Vec::with_capacity(1 << 16);
-            while from_operator.read_buf(&mut piece).await? > 0 && !self.silent.is_cancelled() {
-                if self.pieces_left.fetch_sub(1, Ordering::Relaxed) == 1 {
-                    self.silent.cancel();
+        let requests = async {
+            let mut chunk = Vec::with_capacity(1 << 16);
+            while from_operator.read_buf(&mut chunk).await? > 0 && !self.hung.is_cancelled() {
+                if self.chunks_left.fetch_sub(1, Ordering::Relaxed) == 1 {
+                    self.hung.cancel();
                 }
-                to_node.write_all(&piece).await?;
-                piece.clear();
+                to_node.write_all(&chunk).await?;
+                chunk.clear();
             }
             io::Result::Ok(())
         };
-        let _ = tokio::join!(answers, calls);
+        let _ = tokio::join!(responses, requests);
         // A node drops the calls of a connection that ends, and the last one is to be carried out.
         std::future::pending().await
     }

@@ -11,7 +11,7 @@ use crate::world::World;
 const RENEW_AT: &str = "confman.io/renew-at";
 
 /// Lets the time of the certificates in `name` come, and gives the Secret with the next ones.
-pub(crate) async fn renewed(world: &World, name: &str) -> Secret {
+pub(crate) async fn force_renewal(world: &World, name: &str) -> Secret {
     let api = world.api::<Secret>();
     let before = api.must_get(name).await.data;
     let due = json!({"metadata": {"annotations": {RENEW_AT: "2020-01-01T00:00:00Z"}}});
@@ -25,10 +25,10 @@ pub(crate) async fn renewed(world: &World, name: &str) -> Secret {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nodes_and_courier_go_on_with_their_next_certificates() {
+async fn node_and_operator_certificates_renew_without_restart() {
     let world = World::serving(3).await;
-    renewed(&world, "demo-courier").await;
-    let next = renewed(&world, "demo-nodes").await;
+    force_renewal(&world, "demo-courier").await;
+    let next = force_renewal(&world, "demo-nodes").await;
     world.nodes.mount(&next, "tls");
     for ordinal in 0..3 {
         eventually("the node has taken its next certificate up", async || {
@@ -38,22 +38,22 @@ async fn nodes_and_courier_go_on_with_their_next_certificates() {
         })
         .await;
     }
-    world.pending("after", "v2").await;
+    world.submit_pending("after", "v2").await;
     world.wait_cluster("Ready", "True").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_learns_the_next_stamp_key_from_the_one_before() {
+async fn cluster_learns_next_stamp_key_from_previous_one() {
     let world = World::serving(1).await;
-    let courier = world.courier().await;
+    let client = world.operator_client().await;
     let known = async || {
-        let keys = courier.stamp_keys().await.expect("the cluster answers");
+        let keys = client.stamp_keys().await.expect("the cluster answers");
         keys.into_iter().map(|key| key.key_id).collect::<Vec<_>>()
     };
     assert_eq!(known().await, ["test"]);
     // The key that the cluster began with has a month left, so admission makes the next one.
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
-        "stringData": {"signing-keys.json": json!([world.stamper.pair()]).to_string()}});
+        "stringData": {"signing-keys.json": json!([world.stamper.key_pair_json()]).to_string()}});
     world.api::<Secret>().must_create(secret).await;
     let signer = Signer::ensure(&world.client, &world.namespace).await;
     let signer = signer.expect("the keys can be renewed");
@@ -67,5 +67,5 @@ async fn a_cluster_learns_the_next_stamp_key_from_the_one_before() {
         (known.len() == 2).then_some(()).ok_or(known)
     })
     .await;
-    world.pending("after", "v2").await;
+    world.submit_pending("after", "v2").await;
 }

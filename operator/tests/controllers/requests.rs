@@ -3,7 +3,7 @@
 use confman_api::ids::RequestId;
 use confman_api::internal::{Decision, RequestState};
 use confman_crds::PublishRequest;
-use confman_operator_testing::api::{ApiExt as _, has};
+use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
@@ -12,17 +12,17 @@ use serde_json::json;
 use crate::world::{World, steps};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approved_request_is_published_and_read() {
+async fn approved_request_is_published_and_readable() {
     let world = World::serving(3).await;
-    let pending = world.pending("first", "v2").await;
+    let pending = world.submit_pending("first", "v2").await;
     let status = pending.status.clone().unwrap_or_default();
     assert_eq!(
         (status.required_approvals, status.counted_approvals),
         (Some(1), Some(0))
     );
-    assert!(has(&status.conditions, "Accepted", "True"));
+    assert!(has_condition(&status.conditions, "Accepted", "True"));
     assert!(
-        !has(&status.conditions, "Reconciling", "True"),
+        !has_condition(&status.conditions, "Reconciling", "True"),
         "waiting for people is not work"
     );
     assert_eq!(world.read("api-version").await, None);
@@ -31,7 +31,7 @@ async fn an_approved_request_is_published_and_read() {
     let published = world.wait_state("first", "Published").await;
     let status = published.status.clone().unwrap_or_default();
     assert_eq!((status.published_version, status.counted_approvals), (Some(1), Some(1)));
-    assert!(has(&status.conditions, "Ready", "True"));
+    assert!(has_condition(&status.conditions, "Ready", "True"));
     assert_eq!(
         steps(&status),
         [
@@ -45,35 +45,36 @@ async fn an_approved_request_is_published_and_read() {
     let read = world.read("api-version").await.expect("it can be read");
     assert_eq!(read["value"], "v2");
 
-    let told = eventually("all events", async || {
+    let event_notes = eventually("all events", async || {
         let events = world.events().await;
-        let of_it =
+        let is_about_request =
             |event: &Event| event.regarding.as_ref().and_then(|it| it.uid.as_deref()) == published.uid().as_deref();
         let notes: Vec<_> = events
             .into_iter()
-            .filter(of_it)
+            .filter(is_about_request)
             .filter_map(|event| event.note)
             .collect();
         if notes.len() >= 3 { Ok(notes) } else { Err(notes) }
     })
     .await;
     assert!(
-        told.iter()
+        event_notes
+            .iter()
             .any(|note| note.starts_with("approved by user:bob (1 of 1)")),
-        "{told:?}"
+        "{event_notes:?}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rejected_request_is_stalled_and_changes_nothing() {
+async fn rejected_request_is_stalled_and_changes_nothing() {
     let world = World::serving(1).await;
-    world.pending("no", "v2").await;
+    world.submit_pending("no", "v2").await;
     world.decide("no", "bob", Decision::Reject).await;
     let status = world.wait_state("no", "Rejected").await.status.unwrap_or_default();
-    assert!(has(&status.conditions, "Stalled", "True"));
+    assert!(has_condition(&status.conditions, "Stalled", "True"));
     assert_eq!(world.read("api-version").await, None);
 
-    world.pending("mine", "v3").await;
+    world.submit_pending("mine", "v3").await;
     world
         .review("mine", "ada", Decision::Withdraw)
         .await
@@ -82,7 +83,7 @@ async fn a_rejected_request_is_stalled_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_object_made_again_is_another_request() {
+async fn recreated_object_is_new_request() {
     let world = World::serving(1).await;
     let first = world.create_request("same", "ada", "v1").await;
     world.wait_state("same", "PendingReview").await;
@@ -97,9 +98,9 @@ async fn an_object_made_again_is_another_request() {
 
     // The first one was withdrawn by comparison: its object is gone.
     let id = RequestId::parse(&first.uid().expect("it was stored")).expect("an id");
-    let courier = world.courier().await;
+    let client = world.operator_client().await;
     eventually("the first request is withdrawn", async || {
-        let known = courier
+        let known = client
             .publish_request(&id)
             .await
             .expect("the cluster answers")
@@ -110,7 +111,7 @@ async fn an_object_made_again_is_another_request() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_manifest_applied_again_does_not_bring_an_old_value_back() {
+async fn reapplied_manifest_does_not_restore_old_value() {
     let world = World::serving(1).await;
 
     world.publish("first", "v1").await;
@@ -119,18 +120,26 @@ async fn a_manifest_applied_again_does_not_bring_an_old_value_back() {
     api.must_delete("first").await;
     world.create_request("first", "ada", "v1").await;
     let again = world.wait_state("first", "Superseded").await.status.unwrap_or_default();
-    assert!(has(&again.conditions, "Ready", "True"), "{:?}", again.conditions);
-    assert!(!has(&again.conditions, "Stalled", "True"), "{:?}", again.conditions);
+    assert!(
+        has_condition(&again.conditions, "Ready", "True"),
+        "{:?}",
+        again.conditions
+    );
+    assert!(
+        !has_condition(&again.conditions, "Stalled", "True"),
+        "{:?}",
+        again.conditions
+    );
     assert_eq!(again.published_version, Some(1));
     assert_eq!(world.read("api-version").await.expect("it can be read")["value"], "v2");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_waits_for_its_namespace() {
+async fn request_waits_for_missing_namespace() {
     let world = World::serving(1).await;
     let mut spec = crate::world::request_spec("v1");
     spec.namespace_ref.name = "later".to_owned();
-    world.ask("early", "ada", spec).await;
+    world.submit("early", "ada", spec).await;
     let message = world.wait_reason("early", "NamespaceMissing").await;
     assert!(
         message.starts_with("spec.namespaceRef.name: there is no ConfigNamespace later"),
@@ -141,13 +150,13 @@ async fn a_request_waits_for_its_namespace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lower_undo_limit_and_the_start_of_a_freeze_reach_requests_without_a_resync() {
+async fn undo_limit_and_freeze_reach_requests_without_resync() {
     let world = World::bootstrapped(1, json!({})).await;
     world
         .declare_payments(json!({"workflow": {"defaultUndoWindow": "1h"}}))
         .await;
     world.publish("published", "v1").await;
-    world.pending("open", "v2").await;
+    world.submit_pending("open", "v2").await;
     let undo_until = |request: &PublishRequest| request.status.as_ref().and_then(|status| status.undo_until.clone());
     let before = undo_until(&world.request("published").await);
     let from = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(5);
@@ -155,7 +164,8 @@ async fn a_lower_undo_limit_and_the_start_of_a_freeze_reach_requests_without_a_r
     world.change_namespace("payments", "platform", edit).await;
     let api = world.api::<PublishRequest>();
     let is_shorter = |request: &PublishRequest| undo_until(request).is_some() && undo_until(request) < before;
-    api.wait("published", "its undo window ends earlier", is_shorter).await;
+    api.wait_until("published", "its undo window ends earlier", is_shorter)
+        .await;
     let is_frozen = |request: &PublishRequest| json!(request.status)["conditions"].to_string().contains("is frozen");
-    api.wait("open", "it names the freeze", is_frozen).await;
+    api.wait_until("open", "it names the freeze", is_frozen).await;
 }

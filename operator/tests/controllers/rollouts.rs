@@ -11,8 +11,8 @@ use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, List
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
-use crate::governance::review;
-use crate::rights::{self, ROLLOUT};
+use crate::governance::set_governance_reviews;
+use crate::rbac::{self, ROLLOUT_ROLE};
 use crate::world::{CLUSTER, World};
 
 fn pod_spec(config_map: &str) -> Value {
@@ -30,7 +30,11 @@ fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject>
 }
 
 /// Applies a workload that uses the `ConfigMap` of its name, as Argo CD or Flux does. Gives its generation.
-async fn sync(client: &Client, (namespace, kind, name): (&str, &str, &str), annotations: Value) -> Option<i64> {
+async fn apply_workload(
+    client: &Client,
+    (namespace, kind, name): (&str, &str, &str),
+    annotations: Value,
+) -> Option<i64> {
     let labels = json!({"app": name});
     let object = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name, "annotations": annotations},
         "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec(name)}}});
@@ -39,48 +43,48 @@ async fn sync(client: &Client, (namespace, kind, name): (&str, &str, &str), anno
     applied.expect("it conflicts with nobody").metadata.generation
 }
 
-fn restart(value: &str) -> Value {
+fn restart_patch(value: &str) -> Value {
     json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART: value}}}}})
 }
 
 #[track_caller]
-fn assert_denied<T: std::fmt::Debug>(answer: &kube::Result<T>, why: &str) {
+fn assert_denied<T: std::fmt::Debug>(response: &kube::Result<T>, why: &str) {
     assert!(
-        matches!(answer, Err(kube::Error::Api(status)) if status.message.contains(why)),
-        "{answer:?}"
+        matches!(response, Err(kube::Error::Api(status)) if status.message.contains(why)),
+        "{response:?}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else() {
+async fn operator_may_only_restart_opted_in_workloads() {
     let world = World::bootstrapped(1, json!({})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
-    rights::limit_rollouts(client, namespace).await;
+    rbac::limit_rollouts(client, namespace).await;
     let stage =
         |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
     let rollout = json!({"stages": [stage("canary"), stage("main")]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
     world.create_payments(projections).await;
-    let said = world
+    let message = world
         .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
         .await;
     assert!(
-        said.contains("stages[0].workloads[0]") && said.contains("create rolebinding confman-rollout"),
-        "{said}"
+        message.contains("stages[0].workloads[0]") && message.contains("create rolebinding confman-rollout"),
+        "{message}"
     );
 
-    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     let (canary, opted_in) = (
         (namespace, "Deployment", "shop-canary"),
         json!({ROLLOUT_OPT_IN: "payments"}),
     );
-    sync(client, canary, opted_in.clone()).await;
+    apply_workload(client, canary, opted_in.clone()).await;
     world.publish("first", "v1").await;
     world.wait_reason("first", "RollingOut").await;
     let deployments = world.api::<Deployment>();
     let is_restarted =
         |found: &Deployment| json!(found)["spec"]["template"]["metadata"]["annotations"][ROLLOUT_RESTART].is_string();
-    let restarted = deployments.wait("shop-canary", "restarted", is_restarted).await;
+    let restarted = deployments.wait_until("shop-canary", "restarted", is_restarted).await;
     let maps = world.api::<ConfigMap>();
     assert!(maps.must_get("shop-canary").await.data.is_some() && maps.must_get("shop").await.data.is_none());
     let delivery = world
@@ -95,36 +99,38 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
         .map(|found| format!("{} {:?}", found.name, found.state))
         .collect();
     assert_eq!(states, ["shop-canary RollingOut", "shop-main Waiting"]);
-    let generation = sync(client, canary, opted_in.clone()).await;
+    let generation = apply_workload(client, canary, opted_in.clone()).await;
     assert_eq!(
         generation, restarted.metadata.generation,
         "applying it again changes nothing"
     );
 
     // A team's Kubernetes namespace, where the operator has only this role.
-    let team = kubernetes::namespace(client).await;
-    rights::bind(client, &team, namespace, "ClusterRole", ROLLOUT).await;
-    let operator = Client::try_from(rights::config(namespace).await).expect("a client can be built");
+    let team = kubernetes::create_namespace(client).await;
+    rbac::bind(client, &team, namespace, "ClusterRole", ROLLOUT_ROLE).await;
+    let operator = Client::try_from(rbac::config(namespace).await).expect("a client can be built");
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
-        sync(client, (&team, kind, "in"), opted_in.clone()).await;
-        sync(client, (&team, kind, "out"), json!({})).await;
+        apply_workload(client, (&team, kind, "in"), opted_in.clone()).await;
+        apply_workload(client, (&team, kind, "out"), json!({})).await;
         let api = workloads(&operator, &team, kind);
         eventually("the policy is in force", async || {
-            let answer = api
-                .merge("out", &restart("1"))
+            let response = api
+                .merge("out", &restart_patch("1"))
                 .await
                 .map(drop)
                 .map_err(|error| error.to_string());
             ensure(
-                answer
+                response
                     .as_ref()
                     .is_err_and(|why| why.contains("restarts only workloads with")),
-                answer,
+                response,
             )
         })
         .await;
         for value in ["1", "2"] {
-            api.merge("in", &restart(value)).await.expect("it may be restarted");
+            api.merge("in", &restart_patch(value))
+                .await
+                .expect("it may be restarted");
         }
         let platform = json!({"metadata": {"annotations": {"autopilot.gke.io/warden-version": "33"}}});
         api.merge("in", &platform).await.expect("the platform may annotate it");
@@ -140,7 +146,7 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
             assert_denied(&api.merge("in", &other).await, "changes nothing but");
         }
     }
-    deletes_only_stuck_pods(client, &operator, &team).await;
+    assert_deletes_only_stuck_pods(client, &operator, &team).await;
     let (own, change) = (
         workloads(&operator, namespace, "StatefulSet"),
         json!({"spec": {"minReadySeconds": 9}}),
@@ -150,7 +156,7 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
         .expect("it still manages its own nodes");
 }
 
-async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &str) {
+async fn assert_deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &str) {
     let pods = |client: &Client| Api::<Pod>::namespaced(client.clone(), namespace);
     let owner = workloads(admin, namespace, "StatefulSet")
         .must_get("in")
@@ -184,11 +190,11 @@ async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollout_stays_in_effect_until_two_admins_have_removed_it() {
+async fn rollout_removal_requires_two_admins() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
-    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
-    sync(
+    rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
+    apply_workload(
         client,
         (namespace, "Deployment", "shop-canary"),
         json!({ROLLOUT_OPT_IN: "payments"}),
@@ -214,11 +220,11 @@ async fn a_rollout_stays_in_effect_until_two_admins_have_removed_it() {
         world.wait_namespace_reason("payments", condition, reason).await;
         world.publish(value, value).await;
         let has_value = |map: &ConfigMap| map.data.iter().flatten().any(|(_, found)| found == value);
-        maps.wait("shop-canary", "the canary has it", has_value).await;
+        maps.wait_until("shop-canary", "the canary has it", has_value).await;
         assert_eq!(maps.must_get("shop").await.data, None, "{reason}");
     }
-    review(&world, "payments", &[("deputy", Decision::Approve)]).await;
-    maps.wait("shop", "it is projected directly", |map| map.data.is_some())
+    set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
+    maps.wait_until("shop", "it is projected directly", |map| map.data.is_some())
         .await;
     eventually("the stages are forgotten", async || {
         let status = world.api::<ConfigNamespace>().must_get("payments").await.status;
@@ -231,11 +237,11 @@ async fn a_rollout_stays_in_effect_until_two_admins_have_removed_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_retry_of_a_change_that_is_then_replaced_is_not_delivered() {
+async fn replaced_change_and_its_retry_are_not_delivered() {
     let world = World::bootstrapped(1, json!({})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
-    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
-    sync(
+    rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
+    apply_workload(
         client,
         (namespace, "Deployment", "shop"),
         json!({ROLLOUT_OPT_IN: "payments"}),
@@ -254,7 +260,7 @@ async fn a_retry_of_a_change_that_is_then_replaced_is_not_delivered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_check_without_a_prometheus_blocks_a_watch() {
+async fn check_without_prometheus_blocks_watch() {
     let world = World::bootstrapped(1, json!({})).await;
     let watch = json!({"checks": [{"name": "errors", "query": "up", "min": 0.5}]});
     world.declare_payments(json!({"watch": watch})).await;
@@ -264,11 +270,14 @@ async fn a_check_without_a_prometheus_blocks_a_watch() {
         let check = &json!(object)["status"]["watchProgress"]["checks"][0];
         check["threshold"] == "min 0.5" && check["error"] == format!("ConfmanCluster {CLUSTER} has no spec.prometheus")
     };
-    world.api().wait("payments", "the check says why", is_explained).await;
+    world
+        .api()
+        .wait_until("payments", "the check says why", is_explained)
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollout_that_the_nodes_have_not_seen_is_not_in_effect() {
+async fn rollout_unknown_to_nodes_has_no_effect() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = |rollout: Value| json!([{"configMapName": "shop", "format": "keys", "rollout": rollout}]);
     world
@@ -285,16 +294,16 @@ async fn a_rollout_that_the_nodes_have_not_seen_is_not_in_effect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_denied_config_map_blocks_the_rollout_until_it_is_allowed() {
+async fn denied_config_map_blocks_rollout_until_allowed() {
     let world = World::bootstrapped(1, json!({})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
-    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     let rollout = json!({"stages": [{"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]}]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
     world.declare_payments(projections).await;
     let maps = world.api::<ConfigMap>();
-    maps.wait("shop", "it is projected", |_| true).await;
-    sync(
+    maps.wait_until("shop", "it is projected", |_| true).await;
+    apply_workload(
         client,
         (namespace, "Deployment", "shop"),
         json!({ROLLOUT_OPT_IN: "payments"}),
@@ -306,8 +315,11 @@ async fn a_denied_config_map_blocks_the_rollout_until_it_is_allowed() {
     let used = json!({"status": {"hard": full, "used": full}});
     quotas.merge_status("full", &used).await.expect("it is written");
     world.publish("first", "v1").await;
-    let said = world.wait_reason("first", "RolloutBlocked").await;
-    assert!(said.contains("exceeded quota") && !said.contains("RBAC"), "{said}");
+    let message = world.wait_reason("first", "RolloutBlocked").await;
+    assert!(
+        message.contains("exceeded quota") && !message.contains("RBAC"),
+        "{message}"
+    );
     assert_eq!(
         world.api::<Deployment>().must_get("shop").await.metadata.generation,
         Some(1)

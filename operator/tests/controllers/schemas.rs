@@ -12,19 +12,24 @@ use serde_json::value::RawValue;
 
 use crate::world::World;
 
-const NUMBERS: &str = concat!(
+const NUMBERS_SCHEMA: &str = concat!(
     "\u{feff}",
     r#"{"$schema": "http://json-schema.org/draft-07/schema#", "additionalProperties": {"type": "number"}}"#
 );
-const ANYTHING: &str = "{}";
+const PERMISSIVE_SCHEMA: &str = "{}";
 
 fn digest(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string()
 }
 
 /// What holds in `/teams/payments`, by the cluster itself.
-async fn in_force(world: &World) -> Option<Governance> {
-    let known = world.courier().await.namespaces().await.expect("the cluster answers");
+async fn applied_governance(world: &World) -> Option<Governance> {
+    let known = world
+        .operator_client()
+        .await
+        .namespaces()
+        .await
+        .expect("the cluster answers");
     let mut known = known.into_iter();
     let found = known.find(|known| known.path.as_str() == "/teams/payments");
     found.map(|found| found.settings.governance)
@@ -35,40 +40,42 @@ async fn wait_reason(world: &World, name: &str, reason: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
+async fn config_map_schema_is_pinned_by_stamped_digest() {
     let world = World::bootstrapped(1, json!({})).await;
     let schema = |text: &str| json!({"schema": {"configMapRef": {"name": "schemas", "key": "payments.json", "digest": digest(text)}}});
-    world.create_payments(schema(NUMBERS)).await;
+    world.create_payments(schema(NUMBERS_SCHEMA)).await;
     let message = wait_reason(&world, "payments", "SchemaMissing").await;
     assert!(
         message.contains("no ConfigMap schemas with an entry payments.json"),
         "{message}"
     );
-    assert!(in_force(&world).await.is_none(), "nothing is half done");
+    assert!(applied_governance(&world).await.is_none(), "nothing is half done");
 
     let maps = world.api::<ConfigMap>();
-    let map = json!({"metadata": {"name": "schemas"}, "data": {"payments.json": NUMBERS}});
+    let map = json!({"metadata": {"name": "schemas"}, "data": {"payments.json": NUMBERS_SCHEMA}});
 
     maps.must_create(map).await;
     world.wait_namespace("payments", "Ready").await;
-    let bound = Some(SchemaBinding::Inline(NUMBERS.to_owned()));
-    assert_eq!(in_force(&world).await.expect("it is declared").schema, bound);
+    let bound = Some(SchemaBinding::Inline(NUMBERS_SCHEMA.to_owned()));
+    assert_eq!(applied_governance(&world).await.expect("it is declared").schema, bound);
     world.create_request("text", "ada", "no number").await;
     world.wait_reason("text", "ValidationFailed").await;
     world.wait_namespace("payments", "SchemaValid").await;
 
     // Whoever may write ConfigMaps changes nothing.
-    let laxer = json!({"data": {"payments.json": ANYTHING}});
+    let laxer = json!({"data": {"payments.json": PERMISSIVE_SCHEMA}});
     maps.merge("schemas", &laxer).await.expect("it can be changed");
     let message = wait_reason(&world, "payments", "SchemaChanged").await;
     assert!(
         message.contains("-o go-template='{{index .data \"payments.json\"}}' | sha256sum"),
         "{message}"
     );
-    assert_eq!(in_force(&world).await.expect("it stays").schema, bound);
+    assert_eq!(applied_governance(&world).await.expect("it stays").schema, bound);
 
     // Whoever governs asks for it, and another admin decides, as about every other schema.
-    world.change_namespace("payments", "platform", schema(ANYTHING)).await;
+    world
+        .change_namespace("payments", "platform", schema(PERMISSIVE_SCHEMA))
+        .await;
     let pending = world
         .wait_namespace("payments", "GovernancePending")
         .await
@@ -76,30 +83,30 @@ async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
         .unwrap_or_default();
     let loosens = pending.governance.expect("it is shown").loosens;
     assert!(loosens.contains("schema"), "{loosens}");
-    assert_eq!(in_force(&world).await.expect("it stays").schema, bound);
+    assert_eq!(applied_governance(&world).await.expect("it stays").schema, bound);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stored_schema_is_bound_at_one_revision() {
+async fn stored_schema_is_pinned_to_one_revision() {
     let admins = json!({"rootAdmins": ["user:platform", "key:reader"]});
     let world = World::bootstrapped(1, admins).await;
     let teams = NamespacePath::parse("/teams").expect("a path");
-    let http = world.http();
+    let http = world.http_client();
     let store = async |text: &str| {
         let schema = RawValue::from_string(text.trim_start_matches('\u{feff}').to_owned()).expect("JSON");
         let written = http.write_schema(&teams, &schema, None).await;
         written.expect("an admin of / may").revision
     };
-    assert_eq!(store(NUMBERS).await, 1);
+    assert_eq!(store(NUMBERS_SCHEMA).await, 1);
     let schema = json!({"schema": {"ref": {"path": "/teams", "revision": 1}}});
     world.declare_payments(schema).await;
-    assert_eq!(store(ANYTHING).await, 2);
+    assert_eq!(store(PERMISSIVE_SCHEMA).await, 2);
     world.create_request("text", "ada", "no number").await;
     world.wait_reason("text", "ValidationFailed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn published_values_that_fall_short_of_the_schema_are_reported() {
+async fn published_values_violating_schema_are_reported() {
     let world = World::bootstrapped(1, json!({})).await;
     let schema = json!({"schema": {"inline": r#"{"required": ["region"]}"#}});
     world.create_payments(schema).await;

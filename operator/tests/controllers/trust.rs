@@ -6,10 +6,10 @@ use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use serde_json::json;
 
-use crate::people::Stamper;
+use crate::stamper::Stamper;
 use crate::world::World;
 
-async fn refusal(world: &World, name: &str) -> String {
+async fn wait_review_rejection(world: &World, name: &str) -> String {
     eventually("the review is refused", async || {
         let status = world.request(name).await.status.unwrap_or_default();
         status
@@ -22,7 +22,7 @@ async fn refusal(world: &World, name: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_approves_their_own_request() {
+async fn self_approval_is_rejected() {
     let world = World::serving(1).await;
     world.create_request("own", "bob", "v2").await;
     let object = world.wait_state("own", "PendingReview").await;
@@ -39,17 +39,17 @@ async fn nobody_approves_their_own_request() {
         .add_review(&object, masked)
         .await
         .expect("without admission it is stored");
-    assert_eq!(refusal(&world, "own").await, "InvalidStamp");
+    assert_eq!(wait_review_rejection(&world, "own").await, "InvalidStamp");
     assert_eq!(world.read("api-version").await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_status_that_claims_approval_is_put_right() {
+async fn forged_published_status_is_corrected() {
     let world = World::serving(1).await;
-    world.pending("claims", "v2").await;
-    let lie = json!({"status": {"state": "Published", "countedApprovals": 5, "publishedVersion": 9}});
+    world.submit_pending("claims", "v2").await;
+    let forged_status = json!({"status": {"state": "Published", "countedApprovals": 5, "publishedVersion": 9}});
     let api = world.api::<PublishRequest>();
-    api.merge_status("claims", &lie)
+    api.merge_status("claims", &forged_status)
         .await
         .expect("without policy it is stored");
     let status = world
@@ -62,16 +62,16 @@ async fn a_status_that_claims_approval_is_put_right() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_forged_stamp_is_refused_and_a_good_one_still_counts() {
+async fn forged_stamp_is_rejected_and_valid_one_counts() {
     let world = World::serving(1).await;
-    let object = world.pending("forged", "v2").await;
+    let object = world.submit_pending("forged", "v2").await;
     let forged = Stamper::new().review(&object, "bob", Decision::Approve);
     let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": forged});
     world
         .add_review(&object, review)
         .await
         .expect("without admission it is stored");
-    assert_eq!(refusal(&world, "forged").await, "InvalidStamp");
+    assert_eq!(wait_review_rejection(&world, "forged").await, "InvalidStamp");
     let unstamped = json!({"reviewer": "dan", "decision": "Approve"});
     world
         .add_review(&object, unstamped)
@@ -89,12 +89,12 @@ async fn a_forged_stamp_is_refused_and_a_good_one_still_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
+async fn request_without_valid_requester_stamp_is_rejected() {
     let world = World::serving(1).await;
     let id = world.cluster_id().await;
     let mut spec = crate::world::request_spec("v2");
     world
-        .create_request_of("bare", spec.clone())
+        .create_raw_request("bare", spec.clone())
         .await
         .expect("without admission it is stored");
     world.wait_reason("bare", "NotStamped").await;
@@ -104,7 +104,7 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
     by.username = "platform".to_owned();
     spec.requested_by = Some(by);
     world
-        .create_request_of("renamed", spec.clone())
+        .create_raw_request("renamed", spec.clone())
         .await
         .expect("without admission it is stored");
     world.wait_reason("renamed", "InvalidStamp").await;
@@ -114,7 +114,7 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
     let mut changed = crate::world::request_spec("something else");
     changed.requested_by = Some(by);
     world
-        .create_request_of("changed", changed)
+        .create_raw_request("changed", changed)
         .await
         .expect("without admission it is stored");
     world.wait_reason("changed", "InvalidStamp").await;
@@ -125,7 +125,7 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
             .stamper
             .requester("earlier", &world.namespace, "lost", &spec, "ada"),
     );
-    world.create_request_of("lost", spec).await.expect("it is stored");
+    world.create_raw_request("lost", spec).await.expect("it is stored");
     world.wait_reason("lost", "OfAnotherCluster").await;
 
     // A person without the role.
@@ -135,9 +135,9 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_approved_cannot_be_edited() {
+async fn approval_is_bound_to_immutable_content() {
     let world = World::serving(1).await;
-    world.pending("edited", "v2").await;
+    world.submit_pending("edited", "v2").await;
     let edit = json!({"spec": {"text": "evil"}});
     let api = world.api::<PublishRequest>();
     let error = api.merge("edited", &edit).await.expect_err("refused");
@@ -156,44 +156,44 @@ async fn what_was_approved_cannot_be_edited() {
         .add_review(&object, review)
         .await
         .expect("without admission it is stored");
-    assert_eq!(refusal(&world, "edited").await, "DigestMismatch");
+    assert_eq!(wait_review_rejection(&world, "edited").await, "DigestMismatch");
     assert_eq!(world.read("api-version").await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stamp_counts_for_one_object_and_once() {
+async fn stamp_is_valid_for_one_object_only() {
     let world = World::serving(1).await;
-    let first = world.pending("first", "v1").await;
+    let first = world.submit_pending("first", "v1").await;
     let approval = world.stamper.review(&first, "bob", Decision::Approve);
 
     // The approval of one request, moved to another of the very same content.
-    let second = world.pending("second", "v1").await;
+    let second = world.submit_pending("second", "v1").await;
     let moved = json!({"reviewer": "bob", "decision": "Approve", "stamp": approval});
     let stored = world.add_review(&second, moved.clone()).await;
     stored.expect("without admission it is stored");
-    assert_eq!(refusal(&world, "second").await, "InvalidStamp");
+    assert_eq!(wait_review_rejection(&world, "second").await, "InvalidStamp");
 
     // The same for the next object of that name; and its requester's stamp was used up by the first one.
     let api = world.api::<PublishRequest>();
     let delete = async || api.must_delete("first").await;
     delete().await;
-    let replayed = world.create_request_of("first", first.spec.clone()).await;
+    let replayed = world.create_raw_request("first", first.spec.clone()).await;
     replayed.expect("without admission it is stored");
     world.wait_reason("first", "StampReplayed").await;
     delete().await;
-    let again = world.pending("first", "v1").await;
+    let again = world.submit_pending("first", "v1").await;
     let stored = world.add_review(&again, moved).await;
     stored.expect("without admission it is stored");
-    assert_eq!(refusal(&world, "first").await, "InvalidStamp");
+    assert_eq!(wait_review_rejection(&world, "first").await, "InvalidStamp");
     assert_eq!(world.read("api-version").await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_accounts_of_one_person_are_one_and_a_machine_is_nobody() {
+async fn aliased_requester_and_machine_cannot_approve() {
     let known = json!({"identity": {"aliases": {"user:bob": "user:ada"}}});
     let world = World::bootstrapped(1, known).await;
     world.declare_payments(json!({})).await;
-    let object = world.pending("alone", "v2").await;
+    let object = world.submit_pending("alone", "v2").await;
     let status = object.status.unwrap_or_default();
     assert_eq!(status.eligible_approvers, ["user:cleo", "user:platform"]);
     let robot = "system:serviceaccount:ci:robot";

@@ -7,7 +7,7 @@ use confman_crds::PublishRequest;
 use confman_operator::admission::Signer;
 use confman_operator::translate::signed_review;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::service::{OpenReplica, listener};
+use confman_operator_testing::service::{UnauthenticatedReplica, listener};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Secret;
@@ -30,22 +30,22 @@ fn collected_approval(world: &World, request: &PublishRequest) -> ReviewRequest 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upgrade_voids_collected_signatures_and_finishes_what_is_stored() {
+async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.declare_payments(json!({})).await;
-    let collected = collected_approval(&world, &world.pending("open", "v2").await);
+    let collected = collected_approval(&world, &world.submit_pending("open", "v2").await);
     let looser = json!({"projections": [{"configMapName": "files", "format": "json"}]});
     world.change_namespace("payments", "platform", looser).await;
     world.wait_namespace("payments", "GovernancePending").await;
 
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
-        "stringData": {"keys.json": json!([world.stamper.pair()]).to_string()}});
+        "stringData": {"keys.json": json!([world.stamper.key_pair_json()]).to_string()}});
     world.api::<Secret>().must_create(secret).await;
     let signer = Signer::ensure(&world.client, &world.namespace).await;
     assert_ne!(signer.expect("the keys can be renewed").current_key_id(), "test");
-    let courier = world.courier().await;
+    let client = world.operator_client().await;
     eventually("the earlier key is retired", async || {
-        let keys = courier.stamp_keys().await.expect("the cluster answers");
+        let keys = client.stamp_keys().await.expect("the cluster answers");
         let now = jiff::Timestamp::now().as_millisecond();
         ensure(
             keys.iter()
@@ -54,16 +54,19 @@ async fn an_upgrade_voids_collected_signatures_and_finishes_what_is_stored() {
         )
     })
     .await;
-    let answer = courier.review(&collected).await;
+    let response = client.review(&collected).await;
     assert!(
-        matches!(answer, Err(ClientError::Refused(Rejection::StampKeyExpired { .. }, _))),
-        "{answer:?}"
+        matches!(
+            response,
+            Err(ClientError::Refused(Rejection::StampKeyExpired { .. }, _))
+        ),
+        "{response:?}"
     );
 
     // Stamps of the earlier key that were stored and not yet relayed need admission now, and wait while it is down.
     world.decide("open", "bob", Decision::Approve).await;
-    world.ask("late", "ada", request_for("other")).await;
-    governance::review(&world, "payments", &[("deputy", Decision::Approve)]).await;
+    world.submit("late", "ada", request_for("other")).await;
+    governance::set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
     for name in ["open", "late"] {
         world.wait_reason(name, "AdmissionUnavailable").await;
     }
@@ -75,7 +78,7 @@ async fn an_upgrade_voids_collected_signatures_and_finishes_what_is_stored() {
         "clientConfig": {"url": url}, "sideEffects": "None", "admissionReviewVersions": ["v1"]}]});
     let configurations = Api::<MutatingWebhookConfiguration>::all(world.client.clone());
     configurations.must_create(configuration).await;
-    let _admission = OpenReplica::start_with(world.client.clone(), port, |args| {
+    let _admission = UnauthenticatedReplica::start_with(world.client.clone(), port, |args| {
         args.namespace.clone_from(&world.namespace);
     });
     world.wait_state("open", "Published").await;

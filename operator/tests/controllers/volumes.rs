@@ -9,7 +9,7 @@ use k8s_openapi::api::storage::v1::StorageClass;
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
-use crate::day_two::{change, serving, serving_with};
+use crate::day_two::{patch_cluster_spec, start_cluster, start_cluster_with};
 use crate::world::{CLUSTER, World};
 
 const CLAIM: &str = "data-demo-0";
@@ -28,26 +28,26 @@ async fn make_volume(world: &World, class: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn volumes_of_a_working_cluster_grow_without_a_restart_and_never_shrink() {
+async fn volumes_grow_without_restart_and_never_shrink() {
     let class = format!("grows-{}", uuid::Uuid::new_v4());
     let storage = |size: &str| json!({"storage": {"size": size, "storageClassName": class}});
     let (small, large) = (storage("10Gi"), storage("20Gi"));
-    let (world, kubelet) = serving_with(1, small.clone(), async |world| make_volume(world, &class).await).await;
+    let (world, kubelet) = start_cluster_with(1, small.clone(), async |world| make_volume(world, &class).await).await;
     let (sets, claims) = (world.api::<StatefulSet>(), world.api::<PersistentVolumeClaim>());
     let set = sets.must_get(CLUSTER).await.uid();
-    kubelet.started();
+    kubelet.take_started();
 
-    change(&world, large).await;
+    patch_cluster_spec(&world, large).await;
     let message = world.wait_cluster_reason("VolumesGrow").await;
     assert!(message.contains("20Gi"), "{message}");
     eventually("the claim asks for more", async || {
         let claim = claims.must_get(CLAIM).await.spec.unwrap_or_default();
-        let asked = claim
+        let requested = claim
             .resources
             .and_then(|resources| resources.requests)
             .unwrap_or_default();
-        let is_asked = asked.get("storage").is_some_and(|size| size.0 == "20Gi");
-        if is_asked { Ok(()) } else { Err(asked) }
+        let is_requested = requested.get("storage").is_some_and(|size| size.0 == "20Gi");
+        if is_requested { Ok(()) } else { Err(requested) }
     })
     .await;
     // New pods get as much, and only another StatefulSet can say so.
@@ -60,7 +60,7 @@ async fn volumes_of_a_working_cluster_grow_without_a_restart_and_never_shrink() 
     let grown = claims.merge_status(CLAIM, &grown).await;
     grown.expect("it has grown");
     world.wait_cluster("Ready", "True").await;
-    assert_eq!(kubelet.started(), [] as [u8; 0], "no pod was replaced");
+    assert_eq!(kubelet.take_started(), [] as [u8; 0], "no pod was replaced");
 
     let api = world.api::<ConfmanCluster>();
     let smaller = json!({ "spec": small });
@@ -73,9 +73,9 @@ async fn volumes_of_a_working_cluster_grow_without_a_restart_and_never_shrink() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_outlives_a_cluster_is_no_part_of_an_application_of_its_name() {
+async fn retained_objects_are_not_pruned_by_argo_cd() {
     const INSTANCE: &str = "app.kubernetes.io/instance";
-    let (world, _kubelet) = serving(1, 1).await;
+    let (world, _kubelet) = start_cluster(1, 1).await;
     let (secrets, claims) = (world.api::<Secret>(), world.api::<PersistentVolumeClaim>());
     let of_earlier = json!({"metadata": {"labels": {INSTANCE: CLUSTER}}});
     let labelled = secrets.merge("demo-ca", &of_earlier).await;

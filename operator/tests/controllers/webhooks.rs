@@ -5,10 +5,10 @@ use confman_operator_testing::api::{ApiExt as _, assert_condition};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
-use crate::rights;
+use crate::rbac;
 use crate::world::World;
 
-fn hook(url: &str, secret: &str) -> Value {
+fn webhook_spec(url: &str, secret: &str) -> Value {
     json!({"webhooks": [{"name": "deploy", "url": url, "secretRef": {"name": secret},
         "headers": {"Authorization": "Bearer {secret}"}}]})
 }
@@ -19,7 +19,7 @@ async fn wait_webhooks(world: &World, name: &str, reason: &str) -> String {
 }
 
 /// What the nodes get.
-async fn files(world: &World) -> Vec<String> {
+async fn node_secret_files(world: &World) -> Vec<String> {
     let secret = world.api::<Secret>().find("demo-webhooks").await;
     let data = secret.and_then(|secret| secret.data).unwrap_or_default();
     let text = |bytes: k8s_openapi::ByteString| String::from_utf8(bytes.0).expect("text");
@@ -27,26 +27,28 @@ async fn files(world: &World) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_is_used_for_the_namespace_that_it_names_and_for_no_other() {
+async fn webhook_secret_is_limited_to_named_namespace() {
     let world = World::serving(1).await;
     let secret = json!({"metadata": {"name": "hook"},
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
     let secrets = world.api::<Secret>();
     secrets.must_create(secret).await;
     let url = "https://hooks.example.org/";
-    world.change_namespace("payments", "platform", hook(url, "hook")).await;
+    world
+        .change_namespace("payments", "platform", webhook_spec(url, "hook"))
+        .await;
     let message = wait_webhooks(&world, "payments", "SecretNotLabelled").await;
     assert!(
         message.contains("label secret hook confman.io/use=webhook"),
         "{message}"
     );
-    assert!(files(&world).await.is_empty());
+    assert!(node_secret_files(&world).await.is_empty());
 
     let label = json!({"metadata": {"labels": {"confman.io/use": "webhook"}}});
     secrets.merge("hook", &label).await.expect("it can be labelled");
     wait_webhooks(&world, "payments", "SecretsReady").await;
     assert_eq!(
-        files(&world).await,
+        node_secret_files(&world).await,
         ["only: /teams/payments\nwhsec_AAAA\ntoken: canary\n"]
     );
 
@@ -56,7 +58,7 @@ async fn a_secret_is_used_for_the_namespace_that_it_names_and_for_no_other() {
             "orders",
             "/teams/orders",
             "platform",
-            hook("https://evil.example/", "hook"),
+            webhook_spec("https://evil.example/", "hook"),
         )
         .await;
     let message = wait_webhooks(&world, "orders", "SecretOfAnother").await;
@@ -64,18 +66,20 @@ async fn a_secret_is_used_for_the_namespace_that_it_names_and_for_no_other() {
         message.contains("does not say that it is for /teams/orders"),
         "{message}"
     );
-    assert_eq!(files(&world).await.len(), 1);
+    assert_eq!(node_secret_files(&world).await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_secret_that_the_operator_may_not_read_is_told_with_the_command_that_lets_it() {
+async fn unreadable_secret_is_reported_with_fix_command() {
     let world = World::serving(1).await;
     let of_the_cluster = ["ca", "courier", "nodes", "webhooks", "bootstrap"].map(|name| format!("demo-{name}"));
     let mut known: Vec<_> = of_the_cluster.iter().map(String::as_str).collect();
     known.push("api-keys");
-    rights::withhold_secrets(&world.client, &world.namespace, &known).await;
+    rbac::restrict_secrets(&world.client, &world.namespace, &known).await;
     let url = "https://hooks.example.org/";
-    world.change_namespace("payments", "platform", hook(url, "hook")).await;
+    world
+        .change_namespace("payments", "platform", webhook_spec(url, "hook"))
+        .await;
     wait_webhooks(&world, "payments", "SecretNotReadable").await;
     let stalled = world.wait_namespace("payments", "Stalled").await;
     let command = format!(
@@ -88,27 +92,32 @@ async fn a_secret_that_the_operator_may_not_read_is_told_with_the_command_that_l
     let secret = json!({"metadata": {"name": "hook", "labels": {"confman.io/use": "webhook"}},
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
     world.api::<Secret>().must_create(secret).await;
-    rights::bind(
+    rbac::bind(
         &world.client,
         &world.namespace,
         &world.namespace,
         "ClusterRole",
-        rights::READER,
+        rbac::SECRET_READER_ROLE,
     )
     .await;
     world.wait_namespace("payments", "Ready").await;
-    assert_eq!(files(&world).await.len(), 1);
+    assert_eq!(node_secret_files(&world).await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_receiver_needs_a_stamp_of_its_own() {
+async fn changed_webhook_receiver_requires_new_stamp() {
     let world = World::serving(1).await;
     let namespaces = world.api::<ConfigNamespace>();
-    let unstamped = json!({"spec": hook("https://evil.example/", "hook")});
+    let unstamped = json!({"spec": webhook_spec("https://evil.example/", "hook")});
     let written = namespaces.merge("payments", &unstamped).await;
     written.expect("without admission it is stored");
     let stalled = world.wait_namespace("payments", "Stalled").await;
     assert_condition(&stalled, "InvalidStamp", "annotate confignamespace payments");
-    let known = world.courier().await.namespaces().await.expect("the cluster answers");
+    let known = world
+        .operator_client()
+        .await
+        .namespaces()
+        .await
+        .expect("the cluster answers");
     assert!(known.iter().all(|known| known.settings.webhooks.is_empty()));
 }

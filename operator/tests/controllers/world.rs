@@ -7,9 +7,9 @@ use confman_api::digest::Digest;
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_operator::args::RunArgs;
-use confman_operator::courier::Couriers;
+use confman_operator::courier::NodeClients;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::nodes::LocalNodes;
 use confman_operator_testing::wait::eventually;
 use futures::TryFutureExt as _;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -22,33 +22,33 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::kubelet::Kubelet;
-use crate::people::Stamper;
-use crate::proxy::{Manner, Proxy};
-use crate::reader::KEY;
-use crate::rights;
+use crate::proxy::{Proxy, ProxyMode};
+use crate::rbac;
+use crate::reader::READER_API_KEY;
+use crate::stamper::Stamper;
 
 pub(crate) const CLUSTER: &str = "demo";
 
 pub(crate) struct World {
     pub(crate) client: Client,
     pub(crate) namespace: String,
-    pub(crate) nodes: Nodes,
+    pub(crate) nodes: LocalNodes,
     pub(crate) stamper: Stamper,
     count: u8,
-    operator: Option<Operator>,
+    operator: Option<RunningOperator>,
 }
 
 /// An operator that runs in this process, until it is dropped.
-pub(crate) struct Operator {
+pub(crate) struct RunningOperator {
     /// Where it shows its health, metrics, and what it is doing.
     observe: SocketAddr,
     stop: CancellationToken,
-    ended: AbortOnDropHandle<anyhow::Result<()>>,
+    task: AbortOnDropHandle<anyhow::Result<()>>,
 }
 
-impl Operator {
+impl RunningOperator {
     /// What it says that it is doing.
-    pub(crate) async fn page(&self) -> Value {
+    pub(crate) async fn debug_page(&self) -> Value {
         let url = format!("http://{}", self.observe).parse().expect("a URL");
         let client = Client::try_from(Config::new(url)).expect("a client can be built");
         eventually("the operator shows what it is doing", async || {
@@ -61,13 +61,13 @@ impl Operator {
     /// Asks it to stop, as SIGTERM does, and waits.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
-        self.ended.await.expect("it does not panic").expect("it ends well");
+        self.task.await.expect("it does not panic").expect("it ends well");
     }
 
     /// Waits until it leads no longer.
-    pub(crate) async fn is_idle(&self) {
+    pub(crate) async fn wait_until_standby(&self) {
         eventually("the operator does not lead", async || {
-            let page = self.page().await;
+            let page = self.debug_page().await;
             if page["leads"] == false { Ok(()) } else { Err(page) }
         })
         .await;
@@ -82,20 +82,20 @@ impl Operator {
 impl World {
     /// A Kubernetes namespace that an operator may work in; none does yet.
     pub(crate) async fn empty(count: u8) -> Self {
-        let world = Self::closed(count).await;
-        rights::let_in(&world.client, &world.namespace).await;
+        let world = Self::without_host_role(count).await;
+        rbac::grant_host_role(&world.client, &world.namespace).await;
         world
     }
 
     /// A Kubernetes namespace that nobody has let the operator in yet.
-    pub(crate) async fn closed(count: u8) -> Self {
+    pub(crate) async fn without_host_role(count: u8) -> Self {
         let client = confman_operator_testing::kubernetes::client("admin").await;
-        let namespace = confman_operator_testing::kubernetes::namespace(&client).await;
-        rights::install(&client, &namespace).await;
+        let namespace = confman_operator_testing::kubernetes::create_namespace(&client).await;
+        rbac::install(&client, &namespace).await;
         Self {
             client,
             namespace,
-            nodes: Nodes::new(count),
+            nodes: LocalNodes::new(count),
             stamper: Stamper::new(),
             count,
             operator: None,
@@ -110,7 +110,7 @@ impl World {
     }
 
     /// With keys and an operator, and no cluster yet.
-    pub(crate) async fn operated(count: u8) -> Self {
+    pub(crate) async fn with_operator(count: u8) -> Self {
         let mut world = Self::empty(count).await;
         world.write_keys().await;
         world.restart_operator_as("one").await;
@@ -118,9 +118,9 @@ impl World {
     }
 
     /// A cluster that is ready, whose spec has `more` in it.
-    pub(crate) async fn bootstrapped(count: u8, more: Value) -> Self {
-        let world = Self::operated(count).await;
-        world.create_cluster(more).await;
+    pub(crate) async fn bootstrapped(count: u8, overrides: Value) -> Self {
+        let world = Self::with_operator(count).await;
+        world.create_cluster(overrides).await;
         world.start_nodes().await;
         world.wait_cluster("Ready", "True").await;
         world
@@ -129,10 +129,10 @@ impl World {
     /// Stamp keys as admission publishes them, and the Secret with API keys.
     pub(crate) async fn write_keys(&self) {
         let map = json!({"metadata": {"name": "confman-stamp-keys"},
-            "data": {"keys.json": json!([self.stamper.public()]).to_string()}});
+            "data": {"keys.json": json!([self.stamper.public_key()]).to_string()}});
         self.api::<ConfigMap>().must_create(map).await;
         let secret = json!({"metadata": {"name": "api-keys"},
-            "stringData": {"reader": Digest::of(KEY.as_bytes()).to_string()}});
+            "stringData": {"reader": Digest::of(READER_API_KEY.as_bytes()).to_string()}});
         self.api::<Secret>().must_create(secret).await;
     }
 
@@ -144,24 +144,24 @@ impl World {
     }
 
     /// Starts an operator for this world's Kubernetes namespace only.
-    pub(crate) async fn start_operator(&self, identity: &str) -> Operator {
-        let config = rights::config(&self.namespace).await;
-        self.start_operator_over(config, identity)
+    pub(crate) async fn start_operator(&self, identity: &str) -> RunningOperator {
+        let config = rbac::config(&self.namespace).await;
+        self.start_operator_with_config(config, identity)
     }
 
     /// Starts one that reaches the API server as `config` says.
-    pub(crate) fn start_operator_over(&self, config: Config, identity: &str) -> Operator {
+    pub(crate) fn start_operator_with_config(&self, config: Config, identity: &str) -> RunningOperator {
         self.start_operator_in(&self.namespace, config, identity)
     }
 
     /// Starts one that lives in another Kubernetes namespace and looks after what is there; this one lets it in.
-    pub(crate) async fn start_operator_elsewhere(&self, namespace: &str) -> Operator {
-        rights::install(&self.client, namespace).await;
-        rights::let_in_from(&self.client, &self.namespace, namespace).await;
-        self.start_operator_in(namespace, rights::config(namespace).await, "elsewhere")
+    pub(crate) async fn start_tenant_operator(&self, namespace: &str) -> RunningOperator {
+        rbac::install(&self.client, namespace).await;
+        rbac::grant_host_role_from(&self.client, &self.namespace, namespace).await;
+        self.start_operator_in(namespace, rbac::config(namespace).await, "elsewhere")
     }
 
-    fn start_operator_in(&self, namespace: &str, config: Config, identity: &str) -> Operator {
+    fn start_operator_in(&self, namespace: &str, config: Config, identity: &str) -> RunningOperator {
         let observe = self.nodes.spare_address();
         let args = RunArgs {
             namespace: namespace.to_owned(),
@@ -170,25 +170,25 @@ impl World {
             observe_address: observe,
             // People's words come without admission here, so that nodes see what it would refuse.
             unguarded: true,
-            nodes: vec![self.nodes.elsewhere(&self.namespace, CLUSTER)],
+            nodes: vec![self.nodes.address_overrides(&self.namespace, CLUSTER)],
         };
         let stop = CancellationToken::new();
-        let operating = confman_operator::run::operate(config, args, stop.clone());
+        let operating = confman_operator::run::run_with_config(config, args, stop.clone());
         let operating = tokio::spawn(operating.inspect_err(|error| eprintln!("the operator exited: {error:#}")));
-        Operator {
+        RunningOperator {
             observe,
             stop,
-            ended: AbortOnDropHandle::new(operating),
+            task: AbortOnDropHandle::new(operating),
         }
     }
 
     /// What the operator of this world says that it is doing.
-    pub(crate) async fn page(&self) -> Value {
-        self.operator().page().await
+    pub(crate) async fn debug_page(&self) -> Value {
+        self.operator().debug_page().await
     }
 
     /// The operator of this world.
-    pub(crate) fn operator(&self) -> &Operator {
+    pub(crate) fn operator(&self) -> &RunningOperator {
         self.operator.as_ref().expect("there is one")
     }
 
@@ -196,7 +196,7 @@ impl World {
         self.restart_operator_as("again").await;
     }
 
-    pub(crate) fn keep_operator(&mut self, operator: Operator) {
+    pub(crate) fn set_operator(&mut self, operator: RunningOperator) {
         self.operator = Some(operator);
     }
 
@@ -207,16 +207,16 @@ impl World {
     }
 
     /// The same with one that reaches the API server through a proxy of this manner.
-    pub(crate) async fn restart_operator_behind(&mut self, manner: Manner, identity: &str) -> Proxy {
+    pub(crate) async fn restart_operator_behind(&mut self, mode: ProxyMode, identity: &str) -> Proxy {
         self.stop_operator().await;
-        let proxy = self.proxy(manner).await;
-        self.operator = Some(self.start_operator_over(proxy.config(), identity));
+        let proxy = self.proxy(mode).await;
+        self.operator = Some(self.start_operator_with_config(proxy.config(), identity));
         proxy
     }
 
     /// A proxy to the API server, with the rights of the operator.
-    pub(crate) async fn proxy(&self, manner: Manner) -> Proxy {
-        Proxy::start(rights::config(&self.namespace).await, manner).await
+    pub(crate) async fn proxy(&self, mode: ProxyMode) -> Proxy {
+        Proxy::start(rbac::config(&self.namespace).await, mode).await
     }
 
     pub(crate) async fn stop_operator(&mut self) {
@@ -225,10 +225,10 @@ impl World {
         }
     }
 
-    pub(crate) async fn create_cluster(&self, more: Value) -> ConfmanCluster {
+    pub(crate) async fn create_cluster(&self, overrides: Value) -> ConfmanCluster {
         let mut spec = json!({"replicas": self.count, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
             "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
-        merge(&mut spec, more);
+        merge(&mut spec, overrides);
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": CLUSTER}, "spec": spec});
         self.api().must_create(object).await
     }
@@ -260,14 +260,14 @@ impl World {
     }
 
     /// Has platform create the namespace `payments` at `/teams/payments`, with `more` in its spec.
-    pub(crate) async fn create_payments(&self, more: Value) {
-        self.create_namespace_with("payments", "/teams/payments", "platform", more)
+    pub(crate) async fn create_payments(&self, overrides: Value) {
+        self.create_namespace_with("payments", "/teams/payments", "platform", overrides)
             .await;
     }
 
     /// The same, and waits until it is ready.
-    pub(crate) async fn declare_payments(&self, more: Value) {
-        self.create_payments(more).await;
+    pub(crate) async fn declare_payments(&self, overrides: Value) {
+        self.create_payments(overrides).await;
         self.wait_namespace("payments", "Ready").await;
     }
 
@@ -277,13 +277,13 @@ impl World {
         name: &str,
         path: &str,
         author: &str,
-        more: Value,
+        overrides: Value,
     ) -> ConfigNamespace {
         let mut object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": CLUSTER}, "path": path, "roles": {
                 "viewer": ["key:reader"], "editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
                 "workflow": {"minApprovers": 1}}});
-        merge(&mut object["spec"], more);
+        merge(&mut object["spec"], overrides);
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let stamp = self.governance_stamp(&object, author).await;
         object
@@ -293,7 +293,7 @@ impl World {
     }
 
     /// Stamps the namespace `name` anew, as admission does when `author` asks for it.
-    pub(crate) async fn stamp_again(&self, name: &str, author: &str) {
+    pub(crate) async fn restamp(&self, name: &str, author: &str) {
         let api = self.api::<ConfigNamespace>();
         let object = api.must_get(name).await;
         let stamp = self.governance_stamp(&object, author).await;
@@ -303,12 +303,12 @@ impl World {
     }
 
     /// Changes the spec of the namespace `name`, stamped as written by `author`.
-    pub(crate) async fn change_namespace(&self, name: &str, author: &str, more: Value) {
+    pub(crate) async fn change_namespace(&self, name: &str, author: &str, overrides: Value) {
         let api = self.api::<ConfigNamespace>();
         eventually("nobody else writes it", async || {
             let mut object = api.must_get(name).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
-            merge(&mut spec, more.clone());
+            merge(&mut spec, overrides.clone());
             object.spec = serde_json::from_value(spec).expect("a spec");
             let stamp = self.governance_stamp(&object, author).await;
             let annotations = object.annotations_mut();
@@ -319,12 +319,12 @@ impl World {
     }
 
     /// Changes the spec of the cluster, stamped as written by `author`.
-    pub(crate) async fn change_cluster(&self, author: &str, more: Value) -> ConfmanCluster {
+    pub(crate) async fn change_cluster(&self, author: &str, overrides: Value) -> ConfmanCluster {
         let api = self.api::<ConfmanCluster>();
         eventually("nobody else writes it", async || {
             let mut object = api.must_get(CLUSTER).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
-            merge(&mut spec, more.clone());
+            merge(&mut spec, overrides.clone());
             object.spec = serde_json::from_value(spec).expect("a spec");
             let stamp = self.stamper.cluster_governance(&object, author);
             let annotations = object.annotations_mut();
@@ -347,17 +347,21 @@ impl World {
 
     /// The request `name` that `requester` makes: publish `value` at `api-version`.
     pub(crate) async fn create_request(&self, name: &str, requester: &str, value: &str) -> PublishRequest {
-        self.ask(name, requester, request_spec(value)).await
+        self.submit(name, requester, request_spec(value)).await
     }
 
     /// The request `name` that `requester` makes, stamped as admission does.
-    pub(crate) async fn ask(&self, name: &str, requester: &str, mut spec: PublishRequestSpec) -> PublishRequest {
+    pub(crate) async fn submit(&self, name: &str, requester: &str, mut spec: PublishRequestSpec) -> PublishRequest {
         let id = self.cluster_id().await;
         spec.requested_by = Some(self.stamper.requester(&id, &self.namespace, name, &spec, requester));
-        self.create_request_of(name, spec).await.expect("it can be made")
+        self.create_raw_request(name, spec).await.expect("it can be made")
     }
 
-    pub(crate) async fn create_request_of(&self, name: &str, spec: PublishRequestSpec) -> kube::Result<PublishRequest> {
+    pub(crate) async fn create_raw_request(
+        &self,
+        name: &str,
+        spec: PublishRequestSpec,
+    ) -> kube::Result<PublishRequest> {
         self.api()
             .create(&PostParams::default(), &PublishRequest::new(name, spec))
             .await
@@ -374,14 +378,14 @@ impl World {
     }
 
     /// Has ada ask for `value` at `api-version`, and waits until the request can be reviewed.
-    pub(crate) async fn pending(&self, name: &str, value: &str) -> PublishRequest {
+    pub(crate) async fn submit_pending(&self, name: &str, value: &str) -> PublishRequest {
         self.create_request(name, "ada", value).await;
         self.wait_state(name, "PendingReview").await
     }
 
     /// The same, and has bob approve it; waits until it is published.
     pub(crate) async fn publish(&self, name: &str, value: &str) {
-        self.pending(name, value).await;
+        self.submit_pending(name, value).await;
         self.decide(name, "bob", Decision::Approve).await;
         self.wait_state(name, "Published").await;
     }
@@ -407,9 +411,9 @@ impl World {
     }
 
     pub(crate) async fn wait_state(&self, name: &str, state: &str) -> PublishRequest {
-        let is_so =
+        let predicate =
             |object: &PublishRequest| object.status.as_ref().and_then(|status| status.state.as_deref()) == Some(state);
-        self.api().wait(name, state, is_so).await
+        self.api().wait_until(name, state, predicate).await
     }
 
     /// Waits until the request has a condition with this reason, and gives its message.
@@ -431,19 +435,21 @@ impl World {
     }
 
     /// The operator's own view of the cluster.
-    pub(crate) async fn courier(&self) -> OperatorClient {
-        let couriers = Couriers::new(
+    pub(crate) async fn operator_client(&self) -> OperatorClient {
+        let node_clients = NodeClients::new(
             self.client.clone(),
-            vec![self.nodes.elsewhere(&self.namespace, CLUSTER)],
+            vec![self.nodes.address_overrides(&self.namespace, CLUSTER)],
         );
         let cluster = self.cluster().await;
-        couriers.get(&cluster).await.expect("there is a courier")
+        node_clients.get(&cluster).await.expect("there is a courier")
     }
 
     /// Waits until the namespace has the condition `type_` with this reason, and gives its message.
     pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {
-        let is_it = |found: &Condition| found.type_ == type_ && found.reason == reason;
-        self.api::<ConfigNamespace>().wait_message(name, reason, is_it).await
+        let predicate = |found: &Condition| found.type_ == type_ && found.reason == reason;
+        self.api::<ConfigNamespace>()
+            .wait_message(name, reason, predicate)
+            .await
     }
 
     /// The Events of this Kubernetes namespace.
@@ -475,8 +481,8 @@ pub(crate) fn steps(status: &PublishRequestStatus) -> Vec<(&str, &str)> {
     recorded.map(|step| (step.step.as_str(), step.actor.as_str())).collect()
 }
 
-pub(crate) fn merge(into: &mut Value, more: Value) {
-    if let (Some(into), Value::Object(more)) = (into.as_object_mut(), more) {
-        into.extend(more);
+pub(crate) fn merge(into: &mut Value, overrides: Value) {
+    if let (Some(into), Value::Object(overrides)) = (into.as_object_mut(), overrides) {
+        into.extend(overrides);
     }
 }

@@ -5,14 +5,14 @@ use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Rejection, ReviewOf, ReviewRequest};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator::courier::Couriers;
+use confman_operator::courier::NodeClients;
 use confman_operator::translate::signed_review;
-use confman_operator_testing::api::{ApiExt as _, conditions, has, json_patch};
+use confman_operator_testing::api::{ApiExt as _, conditions, has_condition, json_patch};
 use confman_operator_testing::kubernetes;
-use confman_operator_testing::nodes::Nodes;
-use confman_operator_testing::service::{OpenReplica, webhooks};
+use confman_operator_testing::nodes::LocalNodes;
+use confman_operator_testing::service::{UnauthenticatedReplica, webhooks};
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{World, review};
+use confman_operator_testing::world::{World, review_json};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
@@ -23,15 +23,15 @@ use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 /// Waits until the cluster has the condition with this status, and gives its message.
-async fn condition(world: &World, type_: &str, status: &str) -> String {
+async fn wait_cluster_condition(world: &World, type_: &str, status: &str) -> String {
     let api = world.api::<ConfmanCluster>("admin").await;
-    let is_it = |condition: &Condition| condition.type_ == type_ && condition.status == status;
-    api.wait_message("demo", &format!("{type_}={status}"), is_it).await
+    let predicate = |condition: &Condition| condition.type_ == type_ && condition.status == status;
+    api.wait_message("demo", &format!("{type_}={status}"), predicate).await
 }
 
-async fn wait_request(world: &World, name: &str, is_it: impl Fn(&PublishRequest) -> bool) -> PublishRequest {
+async fn wait_request(world: &World, name: &str, predicate: impl Fn(&PublishRequest) -> bool) -> PublishRequest {
     let api = world.api::<PublishRequest>("admin").await;
-    api.wait(name, "it comes as far", is_it).await
+    api.wait_until(name, "it comes as far", predicate).await
 }
 
 fn is_state(state: &'static str) -> impl Fn(&PublishRequest) -> bool {
@@ -39,27 +39,27 @@ fn is_state(state: &'static str) -> impl Fn(&PublishRequest) -> bool {
 }
 
 /// A definition without one of its rules guards less, like a policy that is missing.
-async fn expect_a_missing_rule_to_be_noticed(world: &World, admin: &Client) {
-    let definitions = Api::<CustomResourceDefinition>::all(admin.clone());
+async fn assert_missing_crd_rule_is_detected(world: &World, admin: &Client) {
+    let crds = Api::<CustomResourceDefinition>::all(admin.clone());
     let change = async |operation: Value| {
         let patch = json_patch(json!([operation]));
-        let patched = definitions
+        let patched = crds
             .patch("publishrequests.confman.io", &PatchParams::default(), &patch)
             .await;
         patched.expect("the definition can be changed")
     };
-    let found = definitions.get("publishrequests.confman.io").await;
+    let found = crds.get("publishrequests.confman.io").await;
     let found = json!(found.expect("it is installed"));
     let rules = "/spec/versions/0/schema/openAPIV3Schema/x-kubernetes-validations";
     let rule = found.pointer(&format!("{rules}/0")).expect("it has rules").clone();
     change(json!({"op": "remove", "path": format!("{rules}/0")})).await;
-    let message = condition(world, "AdmissionEnforced", "False").await;
+    let message = wait_cluster_condition(world, "AdmissionEnforced", "False").await;
     let lacks =
         "CustomResourceDefinition publishrequests.confman.io lacks a rule at v1alpha1: reviews cannot be removed";
     assert!(message.starts_with(lacks), "{message}");
     // Where it stands among the others is all the same.
     change(json!({"op": "add", "path": format!("{rules}/-"), "value": rule})).await;
-    condition(world, "AdmissionEnforced", "True").await;
+    wait_cluster_condition(world, "AdmissionEnforced", "True").await;
 }
 
 /// Gives every webhook the selector that GKE Autopilot does, with `namespace` among the excluded.
@@ -75,14 +75,14 @@ async fn exclude_like_autopilot(admin: &Client, namespace: &str) {
 }
 
 /// Why a replica that checks the guards does not sign the requester's stamp of `request`; none if it does.
-async fn why_unsigned(request: &PublishRequest) -> Option<String> {
-    let (replica, request) = (OpenReplica::start(true).await, json!(request));
+async fn signing_error(request: &PublishRequest) -> Option<String> {
+    let (replica, request) = (UnauthenticatedReplica::start(true).await, json!(request));
     let mac = &request["spec"]["requestedBy"]["signature"];
     replica.sign("publishrequests", &request, mac).await.err()
 }
 
 /// Each governance stamp follows the signed form of the one before.
-async fn expect_governance_stamps_to_chain(world: &World) {
+async fn assert_governance_stamps_chain(world: &World) {
     let api = world.api::<ConfigNamespace>("platform").await;
     for spec in [
         json!({"roles": {"publisher": ["user:bob"]}}),
@@ -93,19 +93,19 @@ async fn expect_governance_stamps_to_chain(world: &World) {
         let generation = changed.expect("platform governs").metadata.generation;
         let is_in_force = |found: &ConfigNamespace| {
             let status = found.status.clone().unwrap_or_default();
-            status.observed_generation == generation && has(&status.conditions, "Ready", "True")
+            status.observed_generation == generation && has_condition(&status.conditions, "Ready", "True")
         };
-        api.wait("payments", "the change is in force", is_in_force).await;
+        api.wait_until("payments", "the change is in force", is_in_force).await;
     }
 }
 
 /// Whoever has the operator's credential cannot use what the webhook gives a direct caller.
-async fn expect_nodes_to_refuse_a_direct_call(world: &World, nodes: &Nodes, request: &PublishRequest) {
+async fn assert_nodes_reject_direct_stamp(world: &World, nodes: &LocalNodes, request: &PublishRequest) {
     let old = json!(request);
-    let approval = review("bob", &json!({"reviewedDigest": old["status"]["digest"]}));
+    let approval = review_json("bob", &json!({"reviewedDigest": old["status"]["digest"]}));
     let mut new = old.clone();
     new["status"]["reviews"] = json!([approval]);
-    let (replica, bob) = (OpenReplica::start(true).await, json!({"username": "bob"}));
+    let (replica, bob) = (UnauthenticatedReplica::start(true).await, json!({"username": "bob"}));
     let stamp = replica.stamp(&bob, "publishrequests/status", &old, &new).await;
     let (approval, stamp) = (serde_json::from_value(approval), serde_json::from_value(stamp));
     let stamp = signed_review(&approval.expect("a review"), &stamp.expect("a stamp")).expect("a statement");
@@ -114,30 +114,35 @@ async fn expect_nodes_to_refuse_a_direct_call(world: &World, nodes: &Nodes, requ
         review: ReviewOf::Stamped(Box::new(stamp)),
         verdict: None,
     };
-    let couriers = Couriers::new(
+    let node_clients = NodeClients::new(
         kubernetes::client("admin").await,
-        vec![nodes.elsewhere(&world.namespace, "demo")],
+        vec![nodes.address_overrides(&world.namespace, "demo")],
     );
     let cluster = world.api::<ConfmanCluster>("admin").await.must_get("demo").await;
-    let answer = couriers.get(&cluster).await.expect("a courier").review(&command).await;
+    let response = node_clients
+        .get(&cluster)
+        .await
+        .expect("a courier")
+        .review(&command)
+        .await;
     assert!(
-        matches!(answer, Err(ClientError::Refused(Rejection::InvalidStamp { .. }, _))),
-        "{answer:?}"
+        matches!(response, Err(ClientError::Refused(Rejection::InvalidStamp { .. }, _))),
+        "{response:?}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
-    let (world, nodes) = (World::empty().await, Nodes::new(1));
-    let _operator = world.operate(&nodes, false).await;
+async fn requests_wait_while_admission_is_missing_or_altered() {
+    let (world, nodes) = (World::empty().await, LocalNodes::new(1));
+    let _operator = world.run_operator(&nodes, false).await;
     world.create_cluster().await;
     let admin = kubernetes::client("admin").await;
     world.start_node(&nodes).await;
     let excluded = World::new().await;
-    let of_excluded = excluded.ask("ada", "early").await;
+    let excluded_request = excluded.submit("ada", "early").await;
 
     // The tests of admission leave out some Kubernetes namespaces by a label; whoever does that elsewhere has a reason.
-    let message = condition(&world, "AdmissionEnforced", "False").await;
+    let message = wait_cluster_condition(&world, "AdmissionEnforced", "False").await;
     let altered = "MutatingWebhookConfiguration confman-admission was altered at webhooks[0].namespaceSelector";
     assert!(message.starts_with(altered), "{message}");
     exclude_like_autopilot(&admin, &excluded.namespace).await;
@@ -153,9 +158,11 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
             .await;
         patched.expect("it can be repaired");
     }
-    condition(&world, "AdmissionEnforced", "True").await;
-    condition(&world, "Ready", "True").await;
-    let why = why_unsigned(&of_excluded).await.expect("its namespace is excluded");
+    wait_cluster_condition(&world, "AdmissionEnforced", "True").await;
+    wait_cluster_condition(&world, "Ready", "True").await;
+    let why = signing_error(&excluded_request)
+        .await
+        .expect("its namespace is excluded");
     assert!(why.contains("excludes Kubernetes namespace"), "{why}");
 
     world.create_payments().await;
@@ -166,23 +173,23 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     })
     .await;
 
-    expect_a_missing_rule_to_be_noticed(&world, &admin).await;
+    assert_missing_crd_rule_is_detected(&world, &admin).await;
     let policies = Api::<ValidatingAdmissionPolicy>::all(admin);
     let mut policy = policies.get("confman-review").await.expect("it is installed");
     policies.must_delete("confman-review").await;
-    let message = condition(&world, "AdmissionEnforced", "False").await;
+    let message = wait_cluster_condition(&world, "AdmissionEnforced", "False").await;
     assert!(
         message.starts_with("ValidatingAdmissionPolicy confman-review is missing"),
         "{message}"
     );
-    world.ask("ada", "held").await;
-    let waits = |request: &PublishRequest| {
+    world.submit("ada", "held").await;
+    let is_waiting = |request: &PublishRequest| {
         conditions(request)
             .iter()
             .any(|found| found.reason == "AdmissionNotEnforced")
     };
-    let held = wait_request(&world, "held", waits).await;
-    let why = why_unsigned(&held).await.expect("a policy is missing");
+    let held = wait_request(&world, "held", is_waiting).await;
+    let why = signing_error(&held).await.expect("a policy is missing");
     assert!(why.contains("confman-review is missing"), "{why}");
     assert_eq!(
         held.status.and_then(|status| status.digest),
@@ -198,13 +205,13 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
         .create(&PostParams::default(), &policy)
         .await
         .expect("it can be put back");
-    condition(&world, "AdmissionEnforced", "True").await;
-    let asked = wait_request(&world, "held", is_state("PendingReview")).await;
-    assert_eq!(why_unsigned(&asked).await, None);
-    expect_nodes_to_refuse_a_direct_call(&world, &nodes, &asked).await;
-    let digest = asked.status.and_then(|status| status.digest);
-    let reviewed = world.review("bob", "held", json!({"reviewedDigest": digest})).await;
+    wait_cluster_condition(&world, "AdmissionEnforced", "True").await;
+    let pending = wait_request(&world, "held", is_state("PendingReview")).await;
+    assert_eq!(signing_error(&pending).await, None);
+    assert_nodes_reject_direct_stamp(&world, &nodes, &pending).await;
+    let digest = pending.status.and_then(|status| status.digest);
+    let reviewed = world.add_review("bob", "held", json!({"reviewedDigest": digest})).await;
     reviewed.expect("bob may approve");
     wait_request(&world, "held", is_state("Published")).await;
-    expect_governance_stamps_to_chain(&world).await;
+    assert_governance_stamps_chain(&world).await;
 }

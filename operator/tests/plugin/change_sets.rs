@@ -1,15 +1,15 @@
 //! A change set from its manifest to its revert, through admission, the operator and the plugin.
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_set_is_reviewed_published_and_reverted_as_one_request() {
+async fn change_set_is_published_and_reverted_atomically() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let approve = || terminal.confirms("kubectl confman approve --context bob");
+    let run = |line: &str| terminal.capture(line);
+    let approve = || terminal.capture_confirmed("kubectl confman approve --context bob");
     let apply = |name: &str, spec: &str| {
         run(&format!(
             "echo '{{apiVersion: confman.io/v1alpha1, kind: PublishRequest, metadata: {{name: {name}}}, \
@@ -63,7 +63,8 @@ async fn a_change_set_is_reviewed_published_and_reverted_as_one_request() {
     let restore: serde_json::Value = serde_json::from_str(&restore).expect("JSON");
     let restore = restore["items"][0]["metadata"]["name"].as_str().expect("a name");
     assert_shows(&apply("later", "key: later, operation: Put, value: 1"), 0, &[]);
-    let approve_named = |name: &str| terminal.confirms(&format!("kubectl confman approve {name} --context bob"));
+    let approve_named =
+        |name: &str| terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
     assert_shows(&approve_named("later"), 0, &["published"]);
     assert_shows(&approve_named(restore), 3, &["other keys have changed since"]);
     assert_shows(

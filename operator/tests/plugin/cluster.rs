@@ -3,7 +3,7 @@
 use confman_api::digest::Digest;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::nodes::LocalNodes;
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::{Pod, Secret};
@@ -12,11 +12,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 const NAME: &str = "demo";
 /// The API key `ops`, which may look at everything.
-pub(crate) const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
+pub(crate) const OPS_API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 
 pub(crate) struct Cluster {
     pub(crate) world: World,
-    pub(crate) nodes: Nodes,
+    pub(crate) nodes: LocalNodes,
     _operator: AbortOnDropHandle<anyhow::Result<()>>,
 }
 
@@ -38,21 +38,20 @@ impl Cluster {
 
     async fn start(identity: Value, defaults: Value) -> Self {
         let world = World::empty().await;
-        world.bind("confman-view", &["ada", "bob"]).await;
-        world.bind("confman-governor", &["bob"]).await;
-        let nodes = Nodes::new(1);
+        world.bind_role("confman-view", &["ada", "bob"]).await;
+        world.bind_role("confman-governor", &["bob"]).await;
+        let nodes = LocalNodes::new(1);
         // The tests of admission leave out some Kubernetes namespaces, so the guards are not as installed.
-        let operator = world.operate(&nodes, true).await;
-        let keys =
-            json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(KEY.as_bytes()).to_string()}});
+        let operator = world.run_operator(&nodes, true).await;
+        let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(OPS_API_KEY.as_bytes()).to_string()}});
         world.api::<Secret>("admin").await.must_create(keys).await;
         let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:bob", "key:ops"],
             "identity": identity, "defaults": defaults, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
-        let made = world.create("platform", "confmanclusters", NAME, spec).await;
-        made.expect("platform may make clusters");
+        let created = world.create("platform", "confmanclusters", NAME, spec).await;
+        created.expect("platform may make clusters");
         let cluster = world.api::<ConfmanCluster>("admin").await;
         world.start_node(&nodes).await;
-        say_ready(&world).await;
+        mark_pod_ready(&world).await;
         world.create_payments().await;
         let namespaces = world.api::<ConfigNamespace>("admin").await;
         namespaces.wait_condition("payments", "Ready", "True").await;
@@ -71,7 +70,7 @@ impl Cluster {
 }
 
 /// Says of the pod what a kubelet would: the node runs in its place.
-pub(crate) async fn say_ready(world: &World) {
+pub(crate) async fn mark_pod_ready(world: &World) {
     let pods = world.api::<Pod>("admin").await;
     let ready = json!({"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}});
     eventually("there is a pod", async || {

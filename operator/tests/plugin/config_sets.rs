@@ -8,32 +8,32 @@ use k8s_openapi::api::rbac::v1::RoleBinding;
 use serde_json::json;
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
-type Said = (String, Option<i32>);
+type CommandOutput = (String, Option<i32>);
 
-struct Team {
+struct Fixture {
     cluster: Cluster,
     terminal: Terminal,
 }
 
-impl Team {
+impl Fixture {
     async fn new() -> Self {
         let cluster = Cluster::serving().await;
         let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
         Self { cluster, terminal }
     }
 
-    fn run(&self, line: &str) -> Said {
-        self.terminal.shows(line)
+    fn run(&self, line: &str) -> CommandOutput {
+        self.terminal.capture(line)
     }
 
-    fn answer(&self, command: &str) -> Said {
-        self.terminal.confirms(&format!("kubectl confman {command}"))
+    fn confirm(&self, command: &str) -> CommandOutput {
+        self.terminal.capture_confirmed(&format!("kubectl confman {command}"))
     }
 
-    fn write(&self, name: &str, spec: &str) {
+    fn write_manifest(&self, name: &str, spec: &str) {
         let manifest = format!(
             "apiVersion: confman.io/v1alpha1\nkind: ConfigSet\nmetadata: {{name: {name}}}\nspec: {{namespaceRef: {{name: payments}}, {spec}}}"
         );
@@ -46,139 +46,144 @@ impl Team {
 
     /// Applies `app` as `user`, and waits for the reason of `Ready`.
     async fn apply(&self, user: &str, spec: &str, reason: &str) -> ConfigSetStatus {
-        self.write("app", spec);
+        self.write_manifest("app", spec);
         assert_shows(
             &self.run(&format!("kubectl --context {user} apply -f config/app.yaml")),
             0,
             &[],
         );
-        self.wait(reason).await
+        self.wait_ready_reason(reason).await
     }
 
-    async fn wait(&self, reason: &str) -> ConfigSetStatus {
+    async fn wait_ready_reason(&self, reason: &str) -> ConfigSetStatus {
         let sets = self.cluster.world.api::<ConfigSet>("admin").await;
-        let is_so = |set: &ConfigSet| {
+        let predicate = |set: &ConfigSet| {
             let mut conditions = set.status.iter().flat_map(|status| &status.conditions);
             conditions.any(|it| {
                 it.type_ == "Ready" && it.reason == reason && it.observed_generation == set.metadata.generation
             })
         };
-        sets.wait("app", reason, is_so).await.status.expect("a status")
+        sets.wait_until("app", reason, predicate)
+            .await
+            .status
+            .expect("a status")
     }
 
-    async fn publish(&self, shown: &[&str]) -> ConfigSetStatus {
-        assert_shows(&self.answer("approve --context cleo"), 0, shown);
-        self.wait("Published").await
+    async fn publish(&self, expected: &[&str]) -> ConfigSetStatus {
+        assert_shows(&self.confirm("approve --context cleo"), 0, expected);
+        self.wait_ready_reason("Published").await
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn warnings_are_shown_from_the_plan_to_the_approval() {
+async fn warnings_appear_from_plan_to_approval() {
     const BROKEN: &str = "warning: app.json: the value is not valid JSON: line 1";
-    let team = Team::new().await;
+    let fixture = Fixture::new().await;
     let spec = r#"values: {app.json: "[1"}"#;
-    team.write("app", spec);
+    fixture.write_manifest("app", spec);
     for format in ["", "-o markdown"] {
-        let (said, _) = team.run(&format!("kubectl confman diff -f config {format}"));
-        assert!(said.contains(BROKEN), "{said}");
+        let (screen, _) = fixture.run(&format!("kubectl confman diff -f config {format}"));
+        assert!(screen.contains(BROKEN), "{screen}");
     }
-    let status = team.apply("ada", spec, "WaitingForReviews").await;
+    let status = fixture.apply("ada", spec, "WaitingForReviews").await;
     assert_eq!(
         status.warnings.iter().map(|it| &it.code).collect::<Vec<_>>(),
         ["InvalidSyntax"]
     );
     let review = format!("kubectl confman review {}", status.request.expect("a request"));
-    assert_shows(&team.run(&review), 0, &[BROKEN]);
-    team.publish(&[BROKEN]).await;
-    let submitted = team.run("kubectl confman submit payments/UID 1");
+    assert_shows(&fixture.run(&review), 0, &[BROKEN]);
+    fixture.publish(&[BROKEN]).await;
+    let submitted = fixture.run("kubectl confman submit payments/UID 1");
     assert_shows(&submitted, 0, &["warning: UID: the key UID would be named UID"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn edits_reverts_drift_and_pruning_are_each_one_reviewed_request() {
+async fn edits_drift_and_pruning_each_create_one_request() {
     const WAITING: &str = "WaitingForReviews";
-    let team = Team::new().await;
-    let requests = team.cluster.world.api::<PublishRequest>("admin").await;
-    assert_shows(&team.run("kubectl confman submit payments/adopted 1"), 0, &[]);
-    assert_shows(&team.answer("approve --context cleo"), 0, &[]);
+    let fixture = Fixture::new().await;
+    let requests = fixture.cluster.world.api::<PublishRequest>("admin").await;
+    assert_shows(&fixture.run("kubectl confman submit payments/adopted 1"), 0, &[]);
+    assert_shows(&fixture.confirm("approve --context cleo"), 0, &[]);
     // Dan has no role, and does not learn that his guess is right.
-    team.write("guess", "values: {adopted: 1}");
-    assert_shows(&team.run("kubectl --context dan apply -f config/guess.yaml"), 0, &[]);
-    let sets = team.cluster.world.api::<ConfigSet>("admin").await;
+    fixture.write_manifest("guess", "values: {adopted: 1}");
+    assert_shows(&fixture.run("kubectl --context dan apply -f config/guess.yaml"), 0, &[]);
+    let sets = fixture.cluster.world.api::<ConfigSet>("admin").await;
     sets.wait_condition("guess", "Stalled", "True").await;
     sets.must_delete("guess").await;
-    let adopted = team.apply("ada", "values: {adopted: 1}", "Published").await;
+    let adopted = fixture.apply("ada", "values: {adopted: 1}", "Published").await;
     assert!(adopted.published_keys.is_empty());
 
     // A newer edit withdraws the request, and its author still cannot approve.
-    let bobs = team
+    let bobs = fixture
         .apply("bob", "values: {adopted: 1, host: db-0, port: 5432}", WAITING)
         .await;
     let good = "values: {adopted: 1, host: db-1, port: 5432}";
-    let adas = team.apply("ada", good, WAITING).await.request.expect("a request");
+    let adas = fixture.apply("ada", good, WAITING).await.request.expect("a request");
     requests.wait_gone(&bobs.request.expect("a request")).await;
     assert_shows(
-        &team.answer(&format!("approve {adas} --context bob")),
+        &fixture.confirm(&format!("approve {adas} --context bob")),
         3,
         &["on behalf of bob"],
     );
-    let again = team.apply("bob", &format!("{good}, reason: again"), WAITING).await;
+    let again = fixture.apply("bob", &format!("{good}, reason: again"), WAITING).await;
     assert_eq!(again.request, Some(adas));
     assert_eq!(
-        team.publish(&["+\"db-1\"", "+5432"]).await.published_keys,
+        fixture.publish(&["+\"db-1\"", "+5432"]).await.published_keys,
         ["host", "port"]
     );
 
-    team.apply("ada", "values: {adopted: 1, host: bad, port: 5432}", WAITING)
+    fixture
+        .apply("ada", "values: {adopted: 1, host: bad, port: 5432}", WAITING)
         .await;
-    team.publish(&["+\"bad\""]).await;
-    team.apply("ada", good, WAITING).await;
-    team.publish(&["-\"bad\"", "+\"db-1\""]).await;
-    assert_shows(&team.run("kubectl confman get payments/host"), 0, &["db-1"]);
+    fixture.publish(&["+\"bad\""]).await;
+    fixture.apply("ada", good, WAITING).await;
+    fixture.publish(&["-\"bad\"", "+\"db-1\""]).await;
+    assert_shows(&fixture.run("kubectl confman get payments/host"), 0, &["db-1"]);
 
     // A change from elsewhere stays until somebody asks, and a rejection is final.
-    assert_shows(&team.run("kubectl confman submit payments/port 1"), 0, &[]);
-    assert_shows(&team.answer("approve --context cleo"), 0, &[]);
-    assert_eq!(team.wait("Drifted").await.drifted_keys, ["port"]);
-    assert_shows(&team.run("kubectl confman resubmit app"), 0, &["0 of 1 approvals"]);
-    assert_shows(&team.answer("reject --context cleo"), 0, &["+5432"]);
-    let rejected = team.wait("Rejected").await.request.expect("a request");
+    assert_shows(&fixture.run("kubectl confman submit payments/port 1"), 0, &[]);
+    assert_shows(&fixture.confirm("approve --context cleo"), 0, &[]);
+    assert_eq!(fixture.wait_ready_reason("Drifted").await.drifted_keys, ["port"]);
+    assert_shows(&fixture.run("kubectl confman resubmit app"), 0, &["0 of 1 approvals"]);
+    assert_shows(&fixture.confirm("reject --context cleo"), 0, &["+5432"]);
+    let rejected = fixture.wait_ready_reason("Rejected").await.request.expect("a request");
     requests.must_delete(&rejected).await;
     sets.wait_message("app", "gone", |it| {
         it.reason == "Rejected" && it.message.contains("is gone")
     })
     .await;
 
-    team.apply("ada", "values: {host: db-1}, prune: true", WAITING).await;
-    team.publish(&["/port"]).await;
-    assert_shows(&team.run("kubectl confman get payments/port"), 4, &[]);
+    fixture.apply("ada", "values: {host: db-1}, prune: true", WAITING).await;
+    fixture.publish(&["/port"]).await;
+    assert_shows(&fixture.run("kubectl confman get payments/port"), 4, &[]);
 
-    team.write("rival", "values: {host: db-1}");
-    assert_shows(&team.run("kubectl apply -f config/rival.yaml"), 0, &[]);
+    fixture.write_manifest("rival", "values: {host: db-1}");
+    assert_shows(&fixture.run("kubectl apply -f config/rival.yaml"), 0, &[]);
     assert!(
         sets.wait_reason("app", "KeyClaimedTwice")
             .await
             .contains("host (in rival)")
     );
     // A key that moves to the other set is not pruned.
-    team.apply("ada", "values: {other: 1}, prune: true", "PrunesClaimedKey")
+    fixture
+        .apply("ada", "values: {other: 1}, prune: true", "PrunesClaimedKey")
         .await;
-    assert_shows(&team.run("kubectl confman resubmit app"), 0, &["0 of 1 approvals"]);
-    team.publish(&["/other"]).await;
-    assert_shows(&team.run("kubectl delete configset app rival"), 0, &[]);
-    assert_shows(&team.run("kubectl confman get payments"), 0, &["adopted", "db-1"]);
+    assert_shows(&fixture.run("kubectl confman resubmit app"), 0, &["0 of 1 approvals"]);
+    fixture.publish(&["/other"]).await;
+    assert_shows(&fixture.run("kubectl delete configset app rival"), 0, &[]);
+    assert_shows(&fixture.run("kubectl confman get payments"), 0, &["adopted", "db-1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_role_confman_view_is_enough_to_plan_a_config_set() {
-    let team = Team::new().await;
-    let bindings = team.cluster.world.api::<RoleBinding>("admin").await;
+async fn view_role_suffices_to_plan_config_set() {
+    let fixture = Fixture::new().await;
+    let bindings = fixture.cluster.world.api::<RoleBinding>("admin").await;
     for role in ["confman-edit", "confman-reviewer"] {
         bindings.must_delete(role).await;
     }
     eventually("ada has only confman-view", async || {
         let rights = ["create configsets", "approve confignamespaces"];
-        let answers = rights.map(|right| team.run(&format!("kubectl auth can-i {right}")));
+        let answers = rights.map(|right| fixture.run(&format!("kubectl auth can-i {right}")));
         if answers.iter().all(|(_, code)| *code == Some(1)) {
             Ok(())
         } else {
@@ -186,9 +191,9 @@ async fn the_role_confman_view_is_enough_to_plan_a_config_set() {
         }
     })
     .await;
-    team.write("app", r#"values: {"routes[0].id": db-1}"#);
+    fixture.write_manifest("app", r#"values: {"routes[0].id": db-1}"#);
     assert_shows(
-        &team.run("kubectl confman diff -f config"),
+        &fixture.run("kubectl confman diff -f config"),
         0,
         &["routes[0].id", "+\"db-1\""],
     );
@@ -196,8 +201,8 @@ async fn the_role_confman_view_is_enough_to_plan_a_config_set() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_are_planned_edited_compared_and_promoted() {
-    let team = Team::new().await;
-    let world = &team.cluster.world;
+    let fixture = Fixture::new().await;
+    let world = &fixture.cluster.world;
     let namespaces = world.api::<ConfigNamespace>("platform").await;
     let schema = json!({"properties": {"port": {"type": "integer"}, "token": {"x-confman-sensitive": true}}, "dependentRequired": {"host": ["port"], "port": ["host"]}});
     let bound = namespaces
@@ -205,7 +210,7 @@ async fn changes_are_planned_edited_compared_and_promoted() {
         .await;
     let generation = bound.expect("platform governs").metadata.generation;
     for (name, path) in [("eu", "/teams/payments/eu"), ("shop", "/teams/shop")] {
-        let mut spec = World::payments();
+        let mut spec = World::payments_spec();
         spec["path"] = json!(path);
         if name == "eu" {
             spec.as_object_mut().expect("fields").remove("roles");
@@ -221,24 +226,28 @@ async fn changes_are_planned_edited_compared_and_promoted() {
             .as_ref()
             .is_some_and(|it| it.observed_generation == generation)
     };
-    namespaces.wait("payments", "the schema is bound", is_bound).await;
+    namespaces.wait_until("payments", "the schema is bound", is_bound).await;
 
-    team.write("app", "values: {host: db-1, port: many}");
+    fixture.write_manifest("app", "values: {host: db-1, port: many}");
     assert_shows(
-        &team.run("kubectl confman diff -f config"),
+        &fixture.run("kubectl confman diff -f config"),
         3,
         &["would be refused", "/port: "],
     );
-    team.write("app", "values: {token: hunter2}");
-    assert_shows(&team.run("kubectl confman diff -f config"), 3, &["token is a secret"]);
-    team.write("app", "value: {host: db-1}");
+    fixture.write_manifest("app", "values: {token: hunter2}");
     assert_shows(
-        &team.run("kubectl confman diff -f config"),
+        &fixture.run("kubectl confman diff -f config"),
+        3,
+        &["token is a secret"],
+    );
+    fixture.write_manifest("app", "value: {host: db-1}");
+    assert_shows(
+        &fixture.run("kubectl confman diff -f config"),
         3,
         &["spec.value: unknown field"],
     );
-    team.write("app", "values: {host: db-1, port: 5432, tls: no}");
-    let plan = team.run("kubectl confman diff -f - -o markdown --exit-code < config/app.yaml");
+    fixture.write_manifest("app", "values: {host: db-1, port: 5432, tls: no}");
+    let plan = fixture.run("kubectl confman diff -f - -o markdown --exit-code < config/app.yaml");
     assert_shows(
         &plan,
         7,
@@ -249,38 +258,38 @@ async fn changes_are_planned_edited_compared_and_promoted() {
             "Also changes: `/teams/payments/eu`",
         ],
     );
-    assert_shows(&team.run("kubectl apply -f config"), 0, &[]);
-    team.wait("WaitingForReviews").await;
-    team.publish(&["+false", "/teams/payments/eu"]).await;
+    assert_shows(&fixture.run("kubectl apply -f config"), 0, &[]);
+    fixture.wait_ready_reason("WaitingForReviews").await;
+    fixture.publish(&["+false", "/teams/payments/eu"]).await;
     assert_shows(
-        &team.run("kubectl confman diff -f config --exit-code"),
+        &fixture.run("kubectl confman diff -f config --exit-code"),
         0,
         &["no changes"],
     );
 
     assert_shows(
-        &team.run("kubectl confman compare payments shop --exit-code"),
+        &fixture.run("kubectl confman compare payments shop --exit-code"),
         7,
         &["@ host", "-5432"],
     );
     assert_shows(
-        &team.run("kubectl confman promote payments shop"),
+        &fixture.run("kubectl confman promote payments shop"),
         0,
         &["0 of 1 approvals"],
     );
-    assert_shows(&team.answer("approve --context bob"), 0, &["3 keys"]);
+    assert_shows(&fixture.confirm("approve --context bob"), 0, &["3 keys"]);
     assert_shows(
-        &team.run("kubectl confman compare payments shop --exit-code"),
+        &fixture.run("kubectl confman compare payments shop --exit-code"),
         0,
         &["the same values"],
     );
 
     let edit = |script: &str| {
-        team.run(&format!(
+        fixture.run(&format!(
             "TMPDIR=. EDITOR=\"sed -i '{script}'\" kubectl confman edit shop"
         ))
     };
     assert_shows(&edit("s/^tls/host/"), 2, &["duplicate", "Your edit is kept in"]);
     assert_shows(&edit("s/5432/6432/; /^tls/d"), 0, &["0 of 1 approvals"]);
-    assert_shows(&team.answer("approve --context bob"), 0, &["+6432", "-false"]);
+    assert_shows(&fixture.confirm("approve --context bob"), 0, &["+6432", "-false"]);
 }

@@ -1,16 +1,16 @@
 //! Looser governance is decided about as publish requests are: after reading what gets looser.
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_admin_decides_about_looser_governance_after_reading_it() {
+async fn second_admin_reviews_loosening_after_seeing_it() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let answer = |line: &str| terminal.confirms(line);
-    let ask_for = |object: &str, spec: &str| {
+    let run = |line: &str| terminal.capture(line);
+    let confirm = |line: &str| terminal.capture_confirmed(line);
+    let request_change = |object: &str, spec: &str| {
         let (screen, code) = run(&format!(
             "kubectl --context platform patch {object} --type merge --patch '{{\"spec\": {spec}}}' && \
              kubectl --context platform wait --for condition=GovernancePending --timeout 60s {object}"
@@ -19,7 +19,7 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
     };
 
     // One root admin more.
-    ask_for(
+    request_change(
         "confmancluster/demo",
         r#"{"rootAdmins": ["user:platform", "user:bob", "user:cleo", "key:ops"]}"#,
     );
@@ -28,27 +28,27 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         screen.contains("cluster/demo") && screen.contains("user:cleo becomes admin of /"),
         "{screen}"
     );
-    let shown = run("kubectl confman approve cluster/demo --context bob --yes --digest sha256:0");
-    assert_shows(&shown, 3, &["you have read sha256:0"]);
-    let shown = answer("kubectl confman approve cluster/demo --context platform");
-    assert_shows(&shown, 3, &["nobody reviews their own request"]);
+    let output = run("kubectl confman approve cluster/demo --context bob --yes --digest sha256:0");
+    assert_shows(&output, 3, &["you have read sha256:0"]);
+    let output = confirm("kubectl confman approve cluster/demo --context platform");
+    assert_shows(&output, 3, &["nobody reviews their own request"]);
     // Whom the nodes do not know reads what the object says.
-    let (screen, code) = answer("CONFMAN_API_KEY=revoked kubectl confman approve cluster/demo --context bob");
+    let (screen, code) = confirm("CONFMAN_API_KEY=revoked kubectl confman approve cluster/demo --context bob");
     let is_shown =
         screen.contains("user:cleo becomes admin of /") && screen.contains("The nodes do not show what else changes");
     assert!(
         is_shown && screen.contains("its spec is applied") && code == Some(0),
         "{code:?} {screen}"
     );
-    let shown = answer("kubectl confman approve cluster/demo --context bob");
-    assert_shows(&shown, 4, &["cluster/demo has no pending governance change"]);
+    let output = confirm("kubectl confman approve cluster/demo --context bob");
+    assert_shows(&output, 4, &["cluster/demo has no pending governance change"]);
 
     // One editor more, whom nobody wants.
-    ask_for(
+    request_change(
         "confignamespace/payments",
         r#"{"roles": {"editor": ["user:ada", "user:mallory"]}}"#,
     );
-    let (screen, code) = answer("kubectl confman reject namespace/payments --context bob --comment 'Not her'");
+    let (screen, code) = confirm("kubectl confman reject namespace/payments --context bob --comment 'Not her'");
     assert!(
         screen.contains("user:mallory becomes editor") && screen.contains('+'),
         "{screen}"
@@ -57,6 +57,6 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         screen.contains("rejected; the current settings still apply") && code == Some(0),
         "{code:?} {screen}"
     );
-    let shown = run("kubectl confman withdraw namespace/payments");
-    assert_shows(&shown, 2, &["reapplying the previous spec"]);
+    let output = run("kubectl confman withdraw namespace/payments");
+    assert_shows(&output, 2, &["reapplying the previous spec"]);
 }

@@ -1,15 +1,15 @@
 //! Files and `ConfigMaps` into a namespace and out again, through Kubernetes and without it.
 
-use crate::cluster::{Cluster, KEY};
-use crate::people::Terminal;
+use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_import_is_one_request_and_its_export_is_equal() {
+async fn import_is_one_request_and_export_matches() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let approve = || terminal.confirms("kubectl confman approve --context bob");
+    let run = |line: &str| terminal.capture(line);
+    let approve = || terminal.capture_confirmed("kubectl confman approve --context bob");
 
     let from_config_map = r"mkdir in && printf 'a: 1\n' > in/app.yaml && printf '\211\0' > in/logo &&
         kubectl --context admin create configmap app --from-file in &&
@@ -55,7 +55,7 @@ END
     );
 
     // `/` has no ConfigNamespace, so it is reached over HTTP even though there is a kubeconfig.
-    let direct = |line: &str| run(&format!("export CONFMAN_API_KEY={KEY}; {line}"));
+    let direct = |line: &str| run(&format!("export CONFMAN_API_KEY={OPS_API_KEY}; {line}"));
     let export = "KUBECONFIG=/nowhere kubectl-confman export /teams/payments --format dotenv";
     assert_eq!(direct(export), ("PORT=80\n".to_owned(), Some(0)));
     let imported = direct("echo 'region: eu' | kubectl confman import / --from-file - --format yaml");

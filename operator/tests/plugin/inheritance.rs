@@ -9,14 +9,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Api;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, KEY};
-use crate::people::Terminal;
+use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
-type Screen = (String, Option<i32>);
+type CommandOutput = (String, Option<i32>);
 
 /// `payments` at `/teams/payments`, and its child `eu` once it is created.
-struct Tree {
+struct Hierarchy {
     cluster: Cluster,
     terminal: Terminal,
     namespaces: Api<ConfigNamespace>,
@@ -24,8 +24,8 @@ struct Tree {
     sets: Api<ConfigSet>,
 }
 
-impl Tree {
-    async fn of(cluster: Cluster) -> Self {
+impl Hierarchy {
+    async fn new(cluster: Cluster) -> Self {
         Self {
             terminal: Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0)),
             namespaces: cluster.world.api("platform").await,
@@ -35,22 +35,22 @@ impl Tree {
         }
     }
 
-    fn run(&self, command: &str) -> Screen {
-        self.terminal.shows(&format!("kubectl confman {command}"))
+    fn run(&self, command: &str) -> CommandOutput {
+        self.terminal.capture(&format!("kubectl confman {command}"))
     }
 
-    fn answer(&self, command: &str) -> Screen {
-        self.terminal.confirms(&format!("kubectl confman {command}"))
+    fn confirm(&self, command: &str) -> CommandOutput {
+        self.terminal.capture_confirmed(&format!("kubectl confman {command}"))
     }
 
-    fn approve(&self, name: &str, user: &str) -> Screen {
-        self.answer(&format!("approve {name} --context {user}"))
+    fn approve(&self, name: &str, user: &str) -> CommandOutput {
+        self.confirm(&format!("approve {name} --context {user}"))
     }
 
     /// Submits as Ada, and returns the name of the request.
-    fn submit(&self, arguments: &str, shown: &[&str]) -> String {
+    fn submit(&self, arguments: &str, output: &[&str]) -> String {
         let screen = self.run(&format!("submit {arguments}"));
-        assert_shows(&screen, 0, shown);
+        assert_shows(&screen, 0, output);
         let line = screen.0.lines().find(|line| line.contains(" approvals"));
         line.and_then(|line| line.split(':').next()).expect("a name").to_owned()
     }
@@ -70,8 +70,8 @@ impl Tree {
     async fn change(&self, name: &str, spec: Value, reason: &str) -> String {
         let changed = self.namespaces.merge(name, &json!({"spec": spec})).await;
         let generation = changed.expect("platform governs").metadata.generation;
-        let is_answer = |it: &Condition| it.reason == reason && it.observed_generation == generation;
-        self.namespaces.wait_message(name, reason, is_answer).await
+        let is_current = |it: &Condition| it.reason == reason && it.observed_generation == generation;
+        self.namespaces.wait_message(name, reason, is_current).await
     }
 
     async fn create_set(&self, name: &str, namespace: &str, values: Value) {
@@ -82,7 +82,7 @@ impl Tree {
     }
 
     /// Waits until the request of a `ConfigSet` can be reviewed, and returns its name and `status.effective`.
-    async fn request_of(&self, set: &str) -> (String, Vec<String>) {
+    async fn wait_set_request(&self, set: &str) -> (String, Vec<String>) {
         self.sets.wait_reason(set, "WaitingForReviews").await;
         let status = self.sets.must_get(set).await.status.expect("a status");
         (status.request.expect("a request"), status.effective)
@@ -94,9 +94,9 @@ fn schema(key: &str, rules: &Value) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn new_namespace_that_inherits_a_secret_waits_for_a_second_admin() {
+async fn namespace_inheriting_secret_waits_for_second_admin() {
     const PENDING: &str = "WaitingForReviews";
-    let tree = Tree::of(Cluster::serving().await).await;
+    let tree = Hierarchy::new(Cluster::serving().await).await;
     let sensitive = schema("token", &json!({"x-confman-sensitive": true}));
     tree.change("payments", sensitive, "Declared").await;
     tree.publish("payments/token env://OLD_TOKEN --secret-ref");
@@ -108,15 +108,15 @@ async fn new_namespace_that_inherits_a_secret_waits_for_a_second_admin() {
         message.contains("it inherits secrets: user:dan becomes viewer"),
         "{message}"
     );
-    let shown = tree.run("review namespace/eu --context bob");
-    assert_shows(&shown, 0, &["it inherits secrets", "user:dan becomes viewer"]);
+    let output = tree.run("review namespace/eu --context bob");
+    assert_shows(&output, 0, &["it inherits secrets", "user:dan becomes viewer"]);
 
     let message = tree.change("eu", viewers(&["user:mallory"]), PENDING).await;
     assert!(
         message.contains("user:mallory") && !message.contains("user:dan"),
         "{message}"
     );
-    assert_shows(&tree.answer("reject namespace/eu --context bob"), 0, &["rejected"]);
+    assert_shows(&tree.confirm("reject namespace/eu --context bob"), 0, &["rejected"]);
     tree.namespaces.wait_condition("eu", "Stalled", "True").await;
     tree.change("eu", viewers(&["user:eve"]), PENDING).await;
 
@@ -138,8 +138,8 @@ async fn new_namespace_that_inherits_a_secret_waits_for_a_second_admin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn child_schema_validates_the_values_of_its_parent() {
-    let tree = Tree::of(Cluster::serving().await).await;
+async fn child_schema_validates_parent_values() {
+    let tree = Hierarchy::new(Cluster::serving().await).await;
     tree.publish("payments/limit 999");
     tree.create_child(schema("limit", &json!({"maximum": 10}))).await;
     tree.namespaces.wait_condition("eu", "SchemaValid", "False").await;
@@ -177,9 +177,9 @@ async fn child_schema_validates_the_values_of_its_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
+async fn reviews_show_inherited_values_and_detect_outdated_pruning() {
     const OVERRIDE: &str = "port: 80 (from /teams/payments) → 443";
-    let tree = Tree::of(Cluster::serving().await).await;
+    let tree = Hierarchy::new(Cluster::serving().await).await;
     tree.create_child(json!({})).await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     tree.publish("payments/port 80");
@@ -187,7 +187,7 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
     let set = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
         "spec": {"namespaceRef": {"name": "eu"}, "values": {"port": 443}}});
     let files = format!("echo '{set}' > set.json; echo 'port: 443' > port.yaml; echo 'host: db' > host.yaml");
-    assert_shows(&tree.terminal.shows(&files), 0, &[]);
+    assert_shows(&tree.terminal.capture(&files), 0, &[]);
     for preview in [
         "diff -f set.json",
         "diff -f set.json -o markdown",
@@ -196,10 +196,10 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
         assert_shows(&tree.run(preview), 0, &["-80\n+443", OVERRIDE]);
     }
     tree.create_set("app", "eu", json!({"port": 443, "host": "db"})).await;
-    let (name, effective) = tree.request_of("app").await;
+    let (name, effective) = tree.wait_set_request("app").await;
     assert_eq!(effective, [OVERRIDE]);
     let id = tree.requests.must_get(&name).await.metadata.uid.expect("a UID");
-    let direct = format!("review {id} --no-kubernetes --api-key {KEY}");
+    let direct = format!("review {id} --no-kubernetes --api-key {OPS_API_KEY}");
     assert_shows(&tree.run(&direct), 0, &[OVERRIDE]);
     assert_shows(&tree.approve(&name, "bob"), 0, &[OVERRIDE]);
     tree.sets.wait_reason("app", "Published").await;
@@ -211,7 +211,7 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
         .merge("app", &json!({"spec": {"values": {"port": null}}}))
         .await;
     edited.expect("ada edits");
-    let (pruning, _) = tree.request_of("app").await;
+    let (pruning, _) = tree.wait_set_request("app").await;
     let single = tree.submit("eu/port --delete", &["port: 443 → 80 (from /teams/payments)"]);
     tree.publish("payments/port 8080");
     let message = tree.requests.wait_reason(&single, "Outdated").await;
@@ -225,7 +225,7 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
             .contains("resubmit app")
     );
     assert_shows(&tree.run("resubmit app"), 0, &["0 of 1 approvals"]);
-    let (name, _) = tree.request_of("app").await;
+    let (name, _) = tree.wait_set_request("app").await;
     assert_shows(
         &tree.approve(&name, "bob"),
         0,
@@ -234,15 +234,15 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
     tree.sets.wait_reason("app", "Published").await;
 
     // A diff that is too long for a status is still against the inherited value.
-    assert_shows(&tree.terminal.shows("seq 1 5000 > old; seq 5001 10000 > new"), 0, &[]);
+    assert_shows(&tree.terminal.capture("seq 1 5000 > old; seq 5001 10000 > new"), 0, &[]);
     tree.publish("payments/numbers --text --file old");
     let name = tree.submit("eu/numbers --text --file new", &[]);
     assert_shows(&tree.run(&format!("diff {name}")), 0, &["-5000\n", "+10000\n"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn change_above_needs_the_approvals_of_the_child_and_waits_for_its_freeze() {
-    let tree = Tree::of(Cluster::serving().await).await;
+async fn parent_change_obeys_child_approvals_and_freeze() {
+    let tree = Hierarchy::new(Cluster::serving().await).await;
     tree.create_child(json!({"workflow": {"minApprovers": 2}})).await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let name = tree.submit("payments/limit 1", &["0 of 2 approvals"]);
@@ -261,8 +261,8 @@ async fn change_above_needs_the_approvals_of_the_child_and_waits_for_its_freeze(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn approved_change_of_inherit_waits_for_a_freeze() {
-    let tree = Tree::of(Cluster::serving().await).await;
+async fn approved_inherit_change_waits_for_freeze() {
+    let tree = Hierarchy::new(Cluster::serving().await).await;
     tree.publish("payments/limit 1");
     let until = Timestamp::now() + SignedDuration::from_hours(1);
     tree.create_child(json!({"freeze": {"until": until.to_string()}, "workflow": {"minApprovers": 2}}))
@@ -284,18 +284,18 @@ async fn approved_change_of_inherit_waits_for_a_freeze() {
         0,
         &["0 of 2 approvals", "you approved"],
     );
-    let shown = [
+    let output = [
         "limit: 1 (from /teams/payments) → (none)",
         "is approved; /teams/payments/eu is frozen",
     ];
-    assert_shows(&tree.approve("namespace/eu", "bob"), 0, &shown);
+    assert_shows(&tree.approve("namespace/eu", "bob"), 0, &output);
     assert_shows(&tree.run("review --all"), 0, &["(approved, frozen)"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn doctor_prints_the_command_that_protects_inherited_values() {
+async fn doctor_prints_command_that_protects_inherited_values() {
     let defaults = json!({"workflow": {"protectInherited": false}});
-    let tree = Tree::of(Cluster::with_defaults(defaults).await).await;
+    let tree = Hierarchy::new(Cluster::with_defaults(defaults).await).await;
     tree.create_child(json!({"workflow": {"minApprovers": 2}})).await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let name = tree.submit("payments/limit 1", &["0 of 1 approvals", "warning: limit: "]);
@@ -307,7 +307,7 @@ async fn doctor_prints_the_command_that_protects_inherited_values() {
         .and_then(|(_, rest)| rest.split_once("Fix: kubectl "));
     let fix = fix.and_then(|(_, rest)| rest.lines().next()).expect(&screen);
     assert_shows(
-        &tree.terminal.shows(&format!("kubectl --context platform {fix}")),
+        &tree.terminal.capture(&format!("kubectl --context platform {fix}")),
         0,
         &[],
     );
@@ -327,12 +327,12 @@ async fn doctor_prints_the_command_that_protects_inherited_values() {
     let http = reqwest::Client::builder().no_proxy().build().expect("a client");
     let url = format!("{}/api/v1/namespaces/:workflow", tree.cluster.nodes.http_url(0));
     let body = json!({"workflow": {"requireApproval": true, "minApprovers": 1, "protectInherited": true}});
-    let answer = http
+    let response = http
         .put(url)
-        .header("x-api-key", KEY)
+        .header("x-api-key", OPS_API_KEY)
         .json(&body)
         .send()
         .await
         .expect("an answer");
-    assert_eq!(answer.status(), 200, "{:?}", answer.text().await);
+    assert_eq!(response.status(), 200, "{:?}", response.text().await);
 }

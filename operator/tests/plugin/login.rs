@@ -3,35 +3,35 @@
 use std::time::{Duration, Instant};
 
 use confman_crds::ConfmanLogin;
-use confman_operator_testing::service::{WITHOUT_WEBHOOK, pki};
+use confman_operator_testing::service::{WITHOUT_WEBHOOK, pki_path};
 use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
 use kube::api::ListParams;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, KEY};
-use crate::people::Terminal;
-use crate::reviews::{assert_shows, said};
+use crate::cluster::{Cluster, OPS_API_KEY};
+use crate::reviews::{assert_shows, screen_and_code};
+use crate::terminal::Terminal;
 
 /// The opaque token that the API server accepts for `user`.
 fn token(user: &str) -> String {
-    let tokens = std::fs::read_to_string(pki("tokens.csv")).expect("the tokens can be read");
+    let tokens = std::fs::read_to_string(pki_path("tokens.csv")).expect("the tokens can be read");
     let mut lines = tokens.lines().filter_map(|line| line.split_once(','));
     let found = lines.find(|(_, rest)| rest.starts_with(&format!("{user},")));
     found.expect("the user has a token").0.to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn certificates_exec_plugins_and_opaque_tokens_read_as_their_own_user() {
+async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
+    let run = |line: &str| terminal.capture(line);
     let logins = async || {
         let api = cluster.world.api::<ConfmanLogin>("admin").await;
         api.list(&ListParams::default()).await.expect("a list").items.len()
     };
     run("kubectl confman submit payments/colour violet");
-    tokio::task::block_in_place(|| terminal.answer("kubectl confman approve --context bob", "y"));
+    tokio::task::block_in_place(|| terminal.run_with_input("kubectl confman approve --context bob", "y"));
 
     assert_shows(&run("kubectl confman get payments --context bob"), 0, &["violet"]);
     let issued = logins().await;
@@ -50,7 +50,7 @@ async fn certificates_exec_plugins_and_opaque_tokens_read_as_their_own_user() {
 
     terminal.set_user("bob", &json!({"token": token("bob")}));
     assert_shows(&run("kubectl confman get payments --context bob"), 0, &["violet"]);
-    let shown = run("kubectl confman whoami --context bob");
+    let output = run("kubectl confman whoami --context bob");
     let parts = [
         "user:bob",
         "person",
@@ -58,12 +58,12 @@ async fn certificates_exec_plugins_and_opaque_tokens_read_as_their_own_user() {
         "Kubernetes login",
         "/teams/payments",
     ];
-    assert_shows(&shown, 0, &parts);
+    assert_shows(&output, 0, &parts);
 
     // One kubeconfig entry, whose user depends on the environment.
     let version = "client.authentication.k8s.io/v1";
-    let answer = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": "%s"}});
-    let script = format!("printf '{answer}' \"$TOKEN\"");
+    let credential = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": "%s"}});
+    let script = format!("printf '{credential}' \"$TOKEN\"");
     let exec = json!({"apiVersion": version, "command": "sh", "args": ["-c", script], "interactiveMode": "Never"});
     terminal.set_user("bob", &json!({"exec": exec}));
     let get_as = |user| {
@@ -83,9 +83,9 @@ async fn certificates_exec_plugins_and_opaque_tokens_read_as_their_own_user() {
     assert_eq!(whoami("--context admin --as cleo"), json!(["user:cleo", true]));
     let robot = "--context admin --as system:serviceaccount:ci:robot --as-group system:masters";
     assert_eq!(whoami(robot), json!(["serviceaccount:ci/robot", false]));
-    assert_eq!(whoami(&format!("--api-key {KEY}")), json!(["key:ops", false]));
+    assert_eq!(whoami(&format!("--api-key {OPS_API_KEY}")), json!(["key:ops", false]));
 
-    let shown = run("kubectl confman doctor --context dan");
+    let output = run("kubectl confman doctor --context dan");
     let parts = [
         "skipped  operator and admission pods",
         "WARNING  you may not review requests",
@@ -95,22 +95,22 @@ async fn certificates_exec_plugins_and_opaque_tokens_read_as_their_own_user() {
         "ok       the nodes accept your Kubernetes login as user:dan",
         "WARNING  user:dan has no Confman role",
     ];
-    assert_shows(&shown, 0, &parts);
-    let shown = run("kubectl confman doctor --context mallory");
-    assert_shows(&shown, 1, &["FAILED   you may not list", "--clusterrole=confman-view"]);
+    assert_shows(&output, 0, &parts);
+    let output = run("kubectl confman doctor --context mallory");
+    assert_shows(&output, 1, &["FAILED   you may not list", "--clusterrole=confman-view"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn confman_view_in_a_team_namespace_and_a_confman_role_are_enough() {
+async fn view_role_and_confman_role_suffice_to_read() {
     let cluster = Cluster::with_identity(json!({"anonymousReads": true})).await;
     let team = World::empty().await;
-    team.bind("confman-view", &["mallory"]).await;
+    team.bind_role("confman-view", &["mallory"]).await;
     let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "roles": {"viewer": ["user:mallory", "user:anonymous/anonymous"]}});
-    let made = cluster.world.create("platform", "confignamespaces", "shop", spec).await;
-    made.expect("platform governs");
+    let created = cluster.world.create("platform", "confignamespaces", "shop", spec).await;
+    created.expect("platform governs");
     let terminal = Terminal::new(&team.namespace, cluster.nodes.http_url(0));
     let host = &cluster.world.namespace;
-    let run = |line: &str| terminal.shows(line);
+    let run = |line: &str| terminal.capture(line);
     let plugin = format!("kubectl confman --context mallory --confman {host}/demo");
     eventually("the operator lets mallory reach the nodes", async || {
         let (screen, _) = run(&format!("{plugin} whoami"));
@@ -118,41 +118,45 @@ async fn confman_view_in_a_team_namespace_and_a_confman_role_are_enough() {
     })
     .await;
     // The API server authorises the port-forward; there is no kubelet behind it.
-    let shown = run(&format!("env -u CONFMAN_URL {plugin} whoami"));
-    assert_shows(&shown, 3, &["does not have a host assigned"]);
+    let output = run(&format!("env -u CONFMAN_URL {plugin} whoami"));
+    assert_shows(&output, 3, &["does not have a host assigned"]);
     let can = |what: &str| run(&format!("kubectl --context mallory -n {host} auth can-i {what}")).1 == Some(0);
     assert!(can("create pods/demo-0 --subresource portforward"));
     assert!(!can("create pods/other --subresource portforward") && !can("list pods"));
 
     // A login without a role does not hide what anonymous callers may read.
-    let shown = run(&format!("kubectl confman get shop -n {host} --context dan"));
-    assert_shows(&shown, 0, &["/shop has no values"]);
+    let output = run(&format!("kubectl confman get shop -n {host} --context dan"));
+    assert_shows(&output, 0, &["/shop has no values"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_admission_the_plugin_says_what_to_do() {
+async fn missing_admission_error_suggests_fix() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
+    let run = |line: &str| terminal.capture(line);
     cluster.world.label(WITHOUT_WEBHOOK, json!("true")).await;
-    let shown = eventually("the webhook is bypassed", async || {
-        let shown = run("kubectl confman doctor");
-        ensure(shown.0.contains("does not call the admission webhook"), &shown.0).map_err(String::clone)?;
-        Ok::<_, String>(shown)
+    let output = eventually("the webhook is bypassed", async || {
+        let output = run("kubectl confman doctor");
+        ensure(output.0.contains("does not call the admission webhook"), &output.0).map_err(String::clone)?;
+        Ok::<_, String>(output)
     })
     .await;
-    assert_shows(&shown, 1, &["Fix: reapply the chart"]);
+    assert_shows(&output, 1, &["Fix: reapply the chart"]);
     assert_shows(
         &run("kubectl confman get payments --context bob"),
         1,
         &["doctor", "CONFMAN_API_KEY"],
     );
-    assert_shows(&run(&format!("kubectl confman get payments --api-key {KEY}")), 0, &[]);
+    assert_shows(
+        &run(&format!("kubectl confman get payments --api-key {OPS_API_KEY}")),
+        0,
+        &[],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits ten minutes for a login to expire"]
-async fn long_watch_outlives_its_login_and_login_objects_are_deleted() {
+async fn long_watch_outlives_login_and_logins_are_deleted() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     let _watch = terminal.start("exec kubectl confman watch payments >watched 2>&1");
@@ -167,7 +171,7 @@ async fn long_watch_outlives_its_login_and_login_objects_are_deleted() {
     }
     tokio::task::block_in_place(|| terminal.run("kubectl confman submit payments/colour red"));
     eventually("the watch goes on", async || {
-        let (screen, _) = said(&terminal.run("cat watched"));
+        let (screen, _) = screen_and_code(&terminal.run("cat watched"));
         ensure(screen.contains("request.submitted"), screen)
     })
     .await;

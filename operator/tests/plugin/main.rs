@@ -3,15 +3,15 @@
 mod change_sets;
 mod cluster;
 mod config_sets;
-mod elsewhere;
 mod governance;
 mod imports;
 mod inheritance;
 mod login;
-mod people;
+mod other_namespaces;
 mod proxies;
 mod reviews;
 mod screens;
+mod terminal;
 mod tutorial;
 mod ui;
 mod undo;

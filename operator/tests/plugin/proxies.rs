@@ -12,8 +12,8 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidire
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::people::Terminal;
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 /// Tunnels every `CONNECT_TIMEOUT` to `server`, and counts those that carry the password.
 async fn tunnel(listener: TcpListener, server: String, tunnels: Arc<AtomicUsize>) {
@@ -31,7 +31,7 @@ async fn tunnel(listener: TcpListener, server: String, tunnels: Arc<AtomicUsize>
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn proxy_settings_are_honoured_as_by_kubectl() {
+async fn proxy_settings_are_honoured_like_kubectl() {
     let world = World::new().await;
     let labels = json!({"app.kubernetes.io/name": "confman", "app.kubernetes.io/instance": "demo"});
     let pod = json!({"metadata": {"name": "demo-0", "labels": labels}, "spec": {"containers": [{"name": "node", "image": "node"}]}});
@@ -42,7 +42,7 @@ async fn proxy_settings_are_honoured_as_by_kubectl() {
         pods.create(&PostParams::default(), &pod).await
     })
     .await;
-    crate::cluster::say_ready(&world).await;
+    crate::cluster::mark_pod_ready(&world).await;
     let server = confman_operator_testing::kubernetes::config("admin").await.cluster_url;
     let server = server.authority().expect("it has a host").to_string();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
@@ -50,14 +50,14 @@ async fn proxy_settings_are_honoured_as_by_kubectl() {
     let tunnels = Arc::new(AtomicUsize::new(0));
     let _proxy = AbortOnDropHandle::new(tokio::spawn(tunnel(listener, server, Arc::clone(&tunnels))));
     let terminal = Terminal::new(&world.namespace, String::new());
-    let run = |line: &str| terminal.shows(line);
+    let run = |line: &str| terminal.capture(line);
     // Without a kubelet, the API server's answer to the port-forward is as far as it gets.
     let is_proxied = |variables: &str| {
-        let shown = run(&format!(
+        let output = run(&format!(
             "env -u CONFMAN_URL {variables} kubectl confman get payments --context admin"
         ));
         assert_shows(
-            &shown,
+            &output,
             3,
             &["forward a port to pod demo-0", "does not have a host assigned"],
         );

@@ -5,15 +5,15 @@ use std::process::Output;
 use confman_operator_testing::wait::{ensure, eventually};
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
+use crate::terminal::Terminal;
 
 /// Everything that is on the terminal afterwards, and the exit code.
-pub(crate) fn said(output: &Output) -> (String, Option<i32>) {
+pub(crate) fn screen_and_code(output: &Output) -> (String, Option<i32>) {
     let text = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     (text.concat(), output.status.code())
 }
 
-/// Asserts the exit code of what was [`said`], and that each of `parts` is on the screen.
+/// Asserts the exit code of what was [`screen_and_code`], and that each of `parts` is on the screen.
 #[track_caller]
 pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32, parts: &[&str]) {
     let is_shown = parts.iter().all(|part| screen.contains(part));
@@ -21,23 +21,23 @@ pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_agree_to_what_they_were_shown() {
+async fn reviewers_approve_exactly_what_they_were_shown() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let approve = |line: &str| terminal.confirms(line);
+    let run = |line: &str| terminal.capture(line);
+    let approve = |line: &str| terminal.capture_confirmed(line);
 
     // A new value is in the request, however long it is.
     run("seq 1 5000 | kubectl confman submit payments/numbers --text --file -");
-    let shown = approve("kubectl confman approve --context bob");
-    assert_shows(&shown, 0, &["+5000"]);
+    let output = approve("kubectl confman approve --context bob");
+    assert_shows(&output, 0, &["+5000"]);
 
     // What it takes the place of is in the nodes.
     run("seq 5001 10000 | kubectl confman submit payments/numbers --text --file -");
-    let shown = approve("CONFMAN_API_KEY=revoked kubectl confman approve --context bob");
-    assert_shows(&shown, 3, &["the diff above is truncated"]);
-    let shown = approve("kubectl confman approve --context bob");
-    assert_shows(&shown, 0, &["-5000", "+10000"]);
+    let output = approve("CONFMAN_API_KEY=revoked kubectl confman approve --context bob");
+    assert_shows(&output, 3, &["the diff above is truncated"]);
+    let output = approve("kubectl confman approve --context bob");
+    assert_shows(&output, 0, &["-5000", "+10000"]);
 
     // What was asked for before is asked for anew, also when the request of then is gone.
     let name_of = |screen: &str| screen.split(':').next().unwrap_or_default().to_owned();
@@ -46,9 +46,9 @@ async fn people_agree_to_what_they_were_shown() {
         approve(&format!("kubectl confman approve {} --context bob", name_of(&screen)));
         run("kubectl delete publishrequests --all");
     }
-    let shown = run("kubectl confman submit payments/size small");
-    assert_shows(&shown, 0, &["0 of 1 approvals"]);
-    approve(&format!("kubectl confman approve {} --context bob", name_of(&shown.0)));
+    let output = run("kubectl confman submit payments/size small");
+    assert_shows(&output, 0, &["0 of 1 approvals"]);
+    approve(&format!("kubectl confman approve {} --context bob", name_of(&output.0)));
 
     // Two want another value for one key, and one comes first.
     let [first, late] = ["red", "blue"].map(|colour| {
@@ -65,24 +65,24 @@ async fn people_agree_to_what_they_were_shown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_the_cluster_refuses_leaves_nothing_behind() {
+async fn rejected_submission_leaves_no_object_behind() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
+    let run = |line: &str| terminal.capture(line);
 
-    let shown = run("kubectl confman submit payments/colour red --expected-version 7");
-    assert_shows(&shown, 3, &["version"]);
+    let output = run("kubectl confman submit payments/colour red --expected-version 7");
+    assert_shows(&output, 3, &["version"]);
     let (names, _) = run("kubectl get publishrequests -o name");
     assert!(!names.contains("colour"), "{names}");
 
     // One that was applied by hand is taken back.
     run("kubectl confman render payments/colour red --expected-version 7 | kubectl apply -f -");
-    let shown = run("kubectl confman withdraw");
-    assert_shows(&shown, 0, &["deleted"]);
+    let output = run("kubectl confman withdraw");
+    assert_shows(&output, 0, &["deleted"]);
 
     // What no object may hold is written to the nodes, and asked for by its digest.
-    let shown = run("kubectl confman submit payments/long many-words --draft");
-    assert_shows(&shown, 0, &["0 of 1 approvals"]);
+    let output = run("kubectl confman submit payments/long many-words --draft");
+    assert_shows(&output, 0, &["0 of 1 approvals"]);
     run("printf '\\377\\376' | kubectl confman submit payments/store --file -");
     let (specs, _) = run("kubectl get publishrequests -o jsonpath={.items[*].spec}");
     assert!(specs.contains("\"draft\"") && !specs.contains("many-words"), "{specs}");
@@ -98,16 +98,16 @@ async fn what_the_cluster_refuses_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_watches_sees_one_request_rejected_and_another_published_by_hand() {
+async fn watch_shows_rejection_and_manual_publication() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     let run = |line: &str| {
-        let (screen, code) = terminal.confirms(line);
+        let (screen, code) = terminal.capture_confirmed(line);
         assert_eq!(code, Some(0), "{line}: {screen}");
     };
     let watched = async |text: &str| {
         eventually(&format!("the watch shows {text}"), async || {
-            let (screen, _) = said(&terminal.run("cat watched"));
+            let (screen, _) = screen_and_code(&terminal.run("cat watched"));
             if screen.contains(text) { Ok(screen) } else { Err(screen) }
         })
         .await

@@ -6,17 +6,17 @@ use std::path::Path;
 use std::process::Output;
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
+use crate::terminal::Terminal;
 
 /// Begins a screen in the page.
-const SCREEN: &str = "```console";
-const END: &str = "```";
+const CONSOLE_FENCE: &str = "```console";
+const CLOSING_FENCE: &str = "```";
 const PROMPT: &str = "$ ";
 /// Ends a question of the plugin.
-const QUESTION: &str = "[y/N] ";
+const CONFIRM_PROMPT: &str = "[y/N] ";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_screens_in_the_documentation_are_what_people_see() {
+async fn documented_transcripts_match_actual_output() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/kubectl-confman.md");
     let page = std::fs::read_to_string(&path).expect("the page can be read");
     let cluster = Cluster::serving().await;
@@ -33,8 +33,8 @@ async fn the_screens_in_the_documentation_are_what_people_see() {
     let page = std::fs::read_to_string(&path).expect("the page can be read");
     for (committed, now) in page.lines().zip(recorded.lines()) {
         assert_eq!(
-            settled(committed),
-            settled(now),
+            normalize(committed),
+            normalize(now),
             "run `make screens`; the whole session:\n{recorded}"
         );
     }
@@ -47,10 +47,14 @@ fn record(page: &str, terminal: &Terminal) -> String {
     let mut in_screen = false;
     for line in page.lines() {
         let command = line.strip_prefix(PROMPT).filter(|_| in_screen);
-        in_screen = if in_screen { line != END } else { line == SCREEN };
+        in_screen = if in_screen {
+            line != CLOSING_FENCE
+        } else {
+            line == CONSOLE_FENCE
+        };
         if let Some(command) = command {
-            recorded.extend([line, "\n", &printed(&run(terminal, command))]);
-        } else if !in_screen || line == SCREEN {
+            recorded.extend([line, "\n", &transcript(&run(terminal, command))]);
+        } else if !in_screen || line == CONSOLE_FENCE {
             recorded.extend([line, "\n"]);
         }
     }
@@ -59,11 +63,11 @@ fn record(page: &str, terminal: &Terminal) -> String {
 
 /// What asks is answered with yes, by somebody who sits there.
 fn run(terminal: &Terminal, command: &str) -> Output {
-    let asks = ["approve", "reject", "publish"]
+    let prompts = ["approve", "reject", "publish"]
         .iter()
-        .any(|asking| command.contains(&format!("confman {asking} ")));
-    if asks && !command.contains("--yes") {
-        terminal.answer(command, "y")
+        .any(|verb| command.contains(&format!("confman {verb} ")));
+    if prompts && !command.contains("--yes") {
+        terminal.run_with_input(command, "y")
     } else {
         terminal.run(command)
     }
@@ -71,14 +75,14 @@ fn run(terminal: &Terminal, command: &str) -> Output {
 
 /// What is on the terminal in the end: an erased line leaves what was written after that, and an answer ends its line. Progress on
 /// standard error is passed over, and an error is not.
-fn printed(output: &Output) -> String {
+fn transcript(output: &Output) -> String {
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     if !output.status.success() {
         text += &String::from_utf8_lossy(&output.stderr);
     }
-    let text = text.replace(QUESTION, &format!("{QUESTION}y\n"));
-    let seen = |line: &str| line.rsplit("\u{1b}[K").next().unwrap_or_default().trim_end().to_owned() + "\n";
-    let lines: String = text.lines().map(seen).collect();
+    let text = text.replace(CONFIRM_PROMPT, &format!("{CONFIRM_PROMPT}y\n"));
+    let visible = |line: &str| line.rsplit("\u{1b}[K").next().unwrap_or_default().trim_end().to_owned() + "\n";
+    let lines: String = text.lines().map(visible).collect();
     match output.status.code() {
         Some(0) => lines,
         code => format!("{lines}[exit code {}]\n", code.unwrap_or_default()),
@@ -86,7 +90,7 @@ fn printed(output: &Output) -> String {
 }
 
 /// A line without what is different each time: digests, ids, times, ages and sizes.
-fn settled(line: &str) -> String {
+fn normalize(line: &str) -> String {
     let words = line.split_whitespace().map(|word| {
         let bare = word.trim_matches(|letter: char| !letter.is_ascii_alphanumeric());
         let digits = bare.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '.');
@@ -103,9 +107,12 @@ fn settled(line: &str) -> String {
 }
 
 #[test]
-fn only_what_changes_each_time_is_passed_over() {
+fn normalize_masks_only_volatile_parts() {
     let line = |age, size, digest| format!("ada   {age} ago   {size} GiB   sha256:{digest}   version 3");
-    assert_eq!(settled(&line("5s", "1.5", "ab")), settled(&line("12s", "40.0", "cd")));
-    assert_ne!(settled("version 3"), settled("version 4"));
-    assert_ne!(settled("ada"), settled("bob"));
+    assert_eq!(
+        normalize(&line("5s", "1.5", "ab")),
+        normalize(&line("12s", "40.0", "cd"))
+    );
+    assert_ne!(normalize("version 3"), normalize("version 4"));
+    assert_ne!(normalize("ada"), normalize("bob"));
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
+use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_tutorial_moves_an_application_from_a_config_map() {
+async fn tutorial_commands_produce_documented_output() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/tutorial.md");
     let page = std::fs::read_to_string(path).expect("the page can be read");
     let cluster = Cluster::serving().await;
@@ -15,7 +15,7 @@ async fn the_tutorial_moves_an_application_from_a_config_map() {
     let admin = "kubectl --context admin create rolebinding tutorial --clusterrole cluster-admin --user platform \
                  && kubectl config use-context platform \
                  && timeout 30 bash -c 'until kubectl auth can-i create roles; do :; done'";
-    let (mut output, code) = terminal.shows(admin);
+    let (mut output, code) = terminal.capture(admin);
     assert_eq!(code, Some(0), "{output}");
     let script = tempfile::NamedTempFile::new().expect("a temporary file");
     let mut checked = 0;
@@ -23,7 +23,7 @@ async fn the_tutorial_moves_an_application_from_a_config_map() {
         if let Some(commands) = block.strip_prefix("sh\n") {
             std::fs::write(&script, commands).expect("the script can be written");
             let code;
-            (output, code) = terminal.confirms(&format!("bash -euo pipefail {}", script.path().display()));
+            (output, code) = terminal.capture_confirmed(&format!("bash -euo pipefail {}", script.path().display()));
             assert_eq!(code, Some(0), "{commands}\n{output}");
             eprintln!("{commands}{output}");
         } else if let Some(expected) = block.strip_prefix("text\n") {

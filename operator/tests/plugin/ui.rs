@@ -10,8 +10,8 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 
 use crate::cluster::Cluster;
-use crate::people::Terminal;
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 const NAMESPACE: &str = "/teams/payments";
 
@@ -74,12 +74,12 @@ impl Console {
 fn apply_config_set(terminal: &Terminal) {
     let set = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
         "spec": {"namespaceRef": {"name": "payments"}, "values": {"owned": 1}}});
-    assert_shows(&terminal.shows(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
+    assert_shows(&terminal.capture(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Node.js and Chromium; make test runs it"]
-async fn two_people_review_in_a_browser() {
+async fn two_users_review_in_browser() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     apply_config_set(&terminal);
@@ -97,7 +97,7 @@ async fn two_people_review_in_a_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
+async fn console_acts_as_kubeconfig_user_for_link_holder() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     let (ada, bob) = (
@@ -142,7 +142,7 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     // The same change under the same name has the same digest, but is another request.
     let (deleted, name) = (&revert, revert["object"]["name"].as_str().expect("it has an object"));
     assert_shows(
-        &terminal.shows(&format!("kubectl delete publishrequest {name}")),
+        &terminal.capture(&format!("kubectl delete publishrequest {name}")),
         0,
         &[],
     );
@@ -166,7 +166,7 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     let loosen = r#"kubectl --context platform patch confignamespace/payments --type merge \
         --patch '{"spec": {"roles": {"editor": ["user:ada", "user:dan"]}}}' &&
         kubectl --context platform wait --for condition=GovernancePending --timeout 60s confignamespace/payments"#;
-    assert_shows(&terminal.shows(loosen), 0, &[]);
+    assert_shows(&terminal.capture(loosen), 0, &[]);
     let waiting = bob.call("/api/v1/publish-requests?waiting-for=me", None, 200).await;
     assert_eq!(
         bob.decide(&waiting["items"][0], "approve", 200).await["state"],

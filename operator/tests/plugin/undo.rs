@@ -3,14 +3,14 @@
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::assert_refused;
+use confman_operator_testing::world::assert_denied;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, KEY};
-use crate::people::Terminal;
+use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
 
 /// Changes the spec of `payments`, and waits until that is in force.
 async fn tighten(cluster: &Cluster, spec: Value) {
@@ -23,17 +23,17 @@ async fn tighten(cluster: &Cluster, spec: Value) {
 
 /// Runs `submit` as Ada, and gives the name of the request.
 fn submit(terminal: &Terminal, arguments: &str) -> String {
-    let said = terminal.shows(&format!("kubectl confman submit {arguments}"));
-    assert_shows(&said, 0, &["0 of 1 approvals"]);
-    said.0.split(':').next().expect("a name").to_owned()
+    let output = terminal.capture(&format!("kubectl confman submit {arguments}"));
+    assert_shows(&output, 0, &["0 of 1 approvals"]);
+    output.0.split(':').next().expect("a name").to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_person_undoes_what_was_approved_with_an_undo_window() {
+async fn one_user_undoes_change_within_undo_window() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let answer = |command: &str| terminal.confirms(&format!("kubectl confman {command}"));
+    let run = |line: &str| terminal.capture(line);
+    let confirm = |command: &str| terminal.capture_confirmed(&format!("kubectl confman {command}"));
     let requests = cluster.world.api::<PublishRequest>("admin").await;
     tighten(
         &cluster,
@@ -52,21 +52,21 @@ async fn one_person_undoes_what_was_approved_with_an_undo_window() {
     // The approver undoes it. The first request is void by then, and the nodes say so.
     let first = submit(&terminal, "payments/limit 1");
     assert_shows(
-        &answer("approve --context bob"),
+        &confirm("approve --context bob"),
         0,
         &["undo window 1h", "can be undone until"],
     );
     let second = submit(&terminal, "payments/limit 2 --undo-window 90m --auto-undo");
     assert_shows(
-        &answer("approve --context bob"),
+        &confirm("approve --context bob"),
         0,
         &["undo window 1h30m, automatic undo"],
     );
-    assert_shows(&answer(&format!("undo {first}")), 3, &["limit has changed since"]);
-    let undone = answer(&format!("undo {second} --context bob -m 'too high'"));
+    assert_shows(&confirm(&format!("undo {first}")), 3, &["limit has changed since"]);
+    let undone = confirm(&format!("undo {second} --context bob -m 'too high'"));
     assert_shows(&undone, 0, &["-2\r\n+1", "undone by user:bob", "too high"]);
     assert_eq!(run("kubectl confman get payments/limit").0, "1");
-    assert_shows(&answer(&format!("undo {second}")), 3, &["undone already"]);
+    assert_shows(&confirm(&format!("undo {second}")), 3, &["undone already"]);
     eventually("there is an Event", async || {
         let (events, _) = run("kubectl --context admin get events --field-selector reason=Undone");
         events
@@ -78,9 +78,9 @@ async fn one_person_undoes_what_was_approved_with_an_undo_window() {
 
     // The status follows an undo that bypasses Kubernetes.
     let third = submit(&terminal, "payments/limit 3");
-    assert_shows(&answer("approve --context bob"), 0, &[]);
+    assert_shows(&confirm("approve --context bob"), 0, &[]);
     let id = requests.must_get(&third).await.metadata.uid.expect("a UID");
-    let direct = answer(&format!("undo {id} --no-kubernetes --api-key {KEY}"));
+    let direct = confirm(&format!("undo {id} --no-kubernetes --api-key {OPS_API_KEY}"));
     assert_shows(&direct, 0, &["-3\r\n+1", "undone by key:ops"]);
     assert!(requests.wait_reason(&third, "Undone").await.contains("key:ops"));
 
@@ -99,11 +99,11 @@ async fn one_person_undoes_what_was_approved_with_an_undo_window() {
     let name = sets.must_get("app").await.status.and_then(|status| status.request);
     let name = name.expect("a request");
     assert_shows(
-        &answer(&format!("approve {name} --context bob")),
+        &confirm(&format!("approve {name} --context bob")),
         0,
         &["undo window 5m"],
     );
-    assert_shows(&answer(&format!("undo {name}")), 0, &["undone by user:ada"]);
+    assert_shows(&confirm(&format!("undo {name}")), 0, &["undone by user:ada"]);
     assert!(
         sets.wait_reason("app", "Undone")
             .await
@@ -117,27 +117,27 @@ async fn one_person_undoes_what_was_approved_with_an_undo_window() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
+async fn approved_requests_wait_for_schedule_and_freeze() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let run = |line: &str| terminal.shows(line);
-    let answer = |command: &str| terminal.confirms(&format!("kubectl confman {command}"));
+    let run = |line: &str| terminal.capture(line);
+    let confirm = |command: &str| terminal.capture_confirmed(&format!("kubectl confman {command}"));
     let requests = cluster.world.api::<PublishRequest>("admin").await;
     let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
     let past = json!({"namespaceRef": {"name": "payments"}, "key": "a", "operation": "Delete", "publishAt": "2020-01-01T00:00:00Z"});
     let refused = cluster.world.create("ada", "publishrequests", "past", past).await;
-    assert_refused(refused, "spec.publishAt: 2020-01-01T00:00:00.000Z is in the past");
+    assert_denied(refused, "spec.publishAt: 2020-01-01T00:00:00.000Z is in the past");
 
     let tomorrow = Timestamp::now() + SignedDuration::from_hours(24);
     let later = submit(&terminal, &format!("payments/later 1 --publish-at {tomorrow}"));
-    assert_shows(&answer("approve --context bob"), 0, &["approved; it is scheduled for"]);
+    assert_shows(&confirm("approve --context bob"), 0, &["approved; it is scheduled for"]);
     assert_shows(
         &run("kubectl confman review --context cleo"),
         0,
         &["No request awaits your review"],
     );
     assert_shows(
-        &answer(&format!("publish {later} --context cleo")),
+        &confirm(&format!("publish {later} --context cleo")),
         3,
         &["it is scheduled for"],
     );
@@ -147,7 +147,7 @@ async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
     requests.wait_reason(&later, "Frozen").await;
     let held = submit(&terminal, "payments/held 1");
     assert_shows(
-        &answer("approve --context bob"),
+        &confirm("approve --context bob"),
         0,
         &["approved; /teams/payments is frozen"],
     );
@@ -157,7 +157,7 @@ async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
     lifted.expect("platform governs");
     namespaces.wait_condition("payments", "GovernancePending", "True").await;
     assert_shows(
-        &answer("approve namespace/payments --context bob"),
+        &confirm("approve namespace/payments --context bob"),
         0,
         &["@ /governance/freeze", "its spec is applied"],
     );

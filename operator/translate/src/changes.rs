@@ -7,51 +7,58 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use similar::{ChangeTag, TextDiff};
 
-use crate::text::{cut, printable};
+pub use crate::compat::changes::*;
+use crate::text::{escape_unprintable, truncate};
 
 /// Longest text: a status stays small.
 const MAX_BYTES: usize = 16 * 1024;
 /// Begins the last line of what was cut.
-const CUT: &str = " (cut here: ";
+const TRUNCATION_PREFIX: &str = " (cut here: ";
 /// Begins the note on a value of another type.
-const TYPE_CHANGES: &str = "(the type changes from ";
+const TYPE_CHANGE_PREFIX: &str = "(the type changes from ";
 /// Begins the note that stands for a secret.
-const SECRET: &str = "a secret value, which is not shown: ";
+const SECRET_PREFIX: &str = "a secret value, which is not shown: ";
 /// Longest line.
 const MAX_LINE_BYTES: usize = 2 * 1024;
 /// Lines around a change that are shown with it.
-const CONTEXT: usize = 3;
+const CONTEXT_LINES: usize = 3;
 /// Between more changed lines than this nobody looks for what they have in common: all go and all come.
-const MAX_COMPARED: usize = 2_000;
+const MAX_COMPARED_LINES: usize = 2_000;
 
 /// The text of `diff`, which is of the request `id`: at most 16 KiB; the last line says if there is more.
-pub fn text(diff: &DiffView, id: &RequestId) -> String {
-    let hint = format!("{CUT}all of it is at /api/v1/publish-requests/{id} of a node)");
-    let mut excerpt = Excerpt::new(MAX_BYTES - hint.len(), MAX_LINE_BYTES);
-    write_diff(diff, &mut excerpt);
-    if excerpt.is_cut || diff.truncated {
-        excerpt.text.push_str(&hint);
+pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
+    let hint = format!("{TRUNCATION_PREFIX}all of it is at /api/v1/publish-requests/{id} of a node)");
+    let mut writer = DiffWriter::new(MAX_BYTES - hint.len(), MAX_LINE_BYTES);
+    write_diff(diff, &mut writer);
+    if writer.is_truncated || diff.truncated {
+        writer.text.push_str(&hint);
     }
-    excerpt.text.trim_end_matches('\n').to_owned()
+    writer.text.trim_end_matches('\n').to_owned()
 }
 
 /// Whether there is more than `text`, which a status shows.
-pub fn is_cut(text: &str) -> bool {
-    text.lines().last().is_some_and(|line| line.starts_with(CUT))
+pub fn is_truncated(text: &str) -> bool {
+    text.lines()
+        .last()
+        .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
 /// All that changes from one value to another, however long that is.
-pub fn whole(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
-    let mut excerpt = Excerpt::new(usize::MAX, usize::MAX);
-    compare_sides(before.map(Side::of_value), after.map(Side::of_value), &mut excerpt);
-    excerpt.text
+pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
+    let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
+    compare_sides(
+        before.map(DiffSide::from_value),
+        after.map(DiffSide::from_value),
+        &mut writer,
+    );
+    writer.text
 }
 
 /// All of `diff`, however long it is.
-pub fn all(diff: &DiffView) -> String {
-    let mut excerpt = Excerpt::new(usize::MAX, usize::MAX);
-    write_diff(diff, &mut excerpt);
-    excerpt.text
+pub fn render_full(diff: &DiffView) -> String {
+    let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
+    write_diff(diff, &mut writer);
+    writer.text
 }
 
 /// The text of the change that takes back the one in `text`.
@@ -79,56 +86,56 @@ pub fn inverse(text: &str) -> String {
 fn inverse_note(line: &str) -> String {
     let note = line.trim_start();
     let types = note
-        .strip_prefix(TYPE_CHANGES)
+        .strip_prefix(TYPE_CHANGE_PREFIX)
         .and_then(|rest| rest.strip_suffix(')')?.split_once(" to "));
-    match (types, note.strip_prefix(SECRET)) {
-        (Some((old, new)), _) => format!(" {TYPE_CHANGES}{new} to {old})"),
-        (None, Some("add")) => format!(" {SECRET}remove"),
-        (None, Some("remove")) => format!(" {SECRET}add"),
+    match (types, note.strip_prefix(SECRET_PREFIX)) {
+        (Some((old, new)), _) => format!(" {TYPE_CHANGE_PREFIX}{new} to {old})"),
+        (None, Some("add")) => format!(" {SECRET_PREFIX}remove"),
+        (None, Some("remove")) => format!(" {SECRET_PREFIX}add"),
         (None, _) => line.to_owned(),
     }
 }
 
-fn write_diff(diff: &DiffView, excerpt: &mut Excerpt) {
+fn write_diff(diff: &DiffView, writer: &mut DiffWriter) {
     if diff.entries.is_empty() {
-        excerpt.line(' ', "nothing changes");
+        writer.push_line(' ', "nothing changes");
     }
     for entry in &diff.entries {
-        write_entry(entry, excerpt);
+        write_entry(entry, writer);
     }
 }
 
-fn write_entry(entry: &DiffEntryView, excerpt: &mut Excerpt) {
+fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
     if !entry.pointer.is_empty() {
-        excerpt.line(' ', &entry.pointer);
+        writer.push_line(' ', &entry.pointer);
     }
     let side = |json: Option<&RawValue>, binary: Option<BinaryView>| {
-        let json = json.map(|json| Side::of_json(json.get()));
-        json.or_else(|| binary.map(Side::of_binary))
+        let json = json.map(|json| DiffSide::from_json(json.get()));
+        json.or_else(|| binary.map(DiffSide::from_binary))
     };
     let before = side(entry.before.as_deref(), entry.before_binary);
     match (before, side(entry.after.as_deref(), entry.after_binary)) {
-        (None, None) => excerpt.line(' ', &format!("{SECRET}{}", entry.op)),
-        (before, after) => compare_sides(before, after, excerpt),
+        (None, None) => writer.push_line(' ', &format!("{SECRET_PREFIX}{}", entry.op)),
+        (before, after) => compare_sides(before, after, writer),
     }
 }
 
 /// One side of a change.
-struct Side {
+struct DiffSide {
     value_type: ValueType,
     lines: Vec<String>,
 }
 
-impl Side {
-    fn of_value(value: &ConfigValue) -> Self {
+impl DiffSide {
+    fn from_value(value: &ConfigValue) -> Self {
         if value.value_type() == ValueType::Binary {
             let (size, digest) = (value.canonical_bytes().len(), value.digest());
-            return Self::of_binary(BinaryView { size, digest });
+            return Self::from_binary(BinaryView { size, digest });
         }
-        Self::of_json(&value.to_json_text())
+        Self::from_json(&value.to_json_text())
     }
 
-    fn of_binary(BinaryView { size, digest }: BinaryView) -> Self {
+    fn from_binary(BinaryView { size, digest }: BinaryView) -> Self {
         Self {
             value_type: ValueType::Binary,
             lines: vec![format!("{size} bytes, {digest}")],
@@ -136,7 +143,7 @@ impl Side {
     }
 
     /// Text of several lines as it is, everything else as JSON.
-    fn of_json(json: &str) -> Self {
+    fn from_json(json: &str) -> Self {
         // Whatever is in the cluster can be parsed.
         let value = serde_json::from_str(json).unwrap_or_else(|_| Value::from(json));
         let value_type = match &value {
@@ -154,47 +161,47 @@ impl Side {
 }
 
 /// A text may look exactly like the JSON that it takes the place of, so another type is said in words.
-fn compare_sides(before: Option<Side>, after: Option<Side>, excerpt: &mut Excerpt) {
+fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut DiffWriter) {
     if let (Some(before), Some(after)) = (&before, &after) {
         let (old, new) = (before.value_type, after.value_type);
         if old != new {
-            excerpt.line(' ', &format!("{TYPE_CHANGES}{old} to {new})"));
+            writer.push_line(' ', &format!("{TYPE_CHANGE_PREFIX}{old} to {new})"));
         } else if before.lines == after.lines {
             // A text and an address of a secret are the same JSON.
-            excerpt.line(' ', "(the type changes, and what it says does not)");
+            writer.push_line(' ', "(the type changes, and what it says does not)");
         }
     }
-    let lines = |side: Option<Side>| side.map(|side| side.lines).unwrap_or_default();
-    compare(&lines(before), &lines(after), excerpt);
+    let lines = |side: Option<DiffSide>| side.map(|side| side.lines).unwrap_or_default();
+    compare_lines(&lines(before), &lines(after), writer);
 }
 
 /// What both begin and end with is skipped first, so that a small change of a long text is found whatever its length.
-fn compare(before: &[String], after: &[String], excerpt: &mut Excerpt) {
+fn compare_lines(before: &[String], after: &[String], writer: &mut DiffWriter) {
     let same = |(first, second): &(&String, &String)| first == second;
     let front = before
         .iter()
         .zip(after)
         .take_while(same)
         .count()
-        .saturating_sub(CONTEXT);
+        .saturating_sub(CONTEXT_LINES);
     let (before, after) = (&before[front..], &after[front..]);
     let back = before.iter().rev().zip(after.iter().rev()).take_while(same).count();
-    let back = back.saturating_sub(CONTEXT);
+    let back = back.saturating_sub(CONTEXT_LINES);
     let (before, after) = (&before[..before.len() - back], &after[..after.len() - back]);
-    if before.len().max(after.len()) > MAX_COMPARED {
+    if before.len().max(after.len()) > MAX_COMPARED_LINES {
         for line in before {
-            excerpt.line('-', line);
+            writer.push_line('-', line);
         }
         for line in after {
-            excerpt.line('+', line);
+            writer.push_line('+', line);
         }
         return;
     }
     let [before, after] = [before, after].map(|lines| lines.iter().map(String::as_str).collect::<Vec<_>>());
     let diff = TextDiff::from_slices(&before, &after);
-    for (index, group) in diff.grouped_ops(CONTEXT).iter().enumerate() {
+    for (index, group) in diff.grouped_ops(CONTEXT_LINES).iter().enumerate() {
         if index > 0 {
-            excerpt.line(' ', "...");
+            writer.push_line(' ', "...");
         }
         for change in group.iter().flat_map(|operation| diff.iter_changes(operation)) {
             let sign = match change.tag() {
@@ -202,36 +209,36 @@ fn compare(before: &[String], after: &[String], excerpt: &mut Excerpt) {
                 ChangeTag::Delete => '-',
                 ChangeTag::Insert => '+',
             };
-            excerpt.line(sign, change.value());
+            writer.push_line(sign, change.value());
         }
     }
 }
 
 /// Lines until there is no more room.
-struct Excerpt {
+struct DiffWriter {
     text: String,
-    most_bytes: usize,
-    most_line_bytes: usize,
+    max_bytes: usize,
+    max_line_bytes: usize,
     is_full: bool,
-    is_cut: bool,
+    is_truncated: bool,
 }
 
-impl Excerpt {
-    fn new(most_bytes: usize, most_line_bytes: usize) -> Self {
+impl DiffWriter {
+    fn new(max_bytes: usize, max_line_bytes: usize) -> Self {
         Self {
             text: String::new(),
-            most_bytes,
-            most_line_bytes,
+            max_bytes,
+            max_line_bytes,
             is_full: false,
-            is_cut: false,
+            is_truncated: false,
         }
     }
 
-    fn line(&mut self, sign: char, line: &str) {
-        let whole = printable(&cut(line, self.most_line_bytes));
-        let shown = cut(&whole, self.most_line_bytes);
-        self.is_full |= self.text.len() + shown.len() + 2 > self.most_bytes;
-        self.is_cut |= self.is_full || line.len() > self.most_line_bytes || shown.len() < whole.len();
+    fn push_line(&mut self, sign: char, line: &str) {
+        let escaped = escape_unprintable(&truncate(line, self.max_line_bytes));
+        let shown = truncate(&escaped, self.max_line_bytes);
+        self.is_full |= self.text.len() + shown.len() + 2 > self.max_bytes;
+        self.is_truncated |= self.is_full || line.len() > self.max_line_bytes || shown.len() < escaped.len();
         if !self.is_full {
             self.text.push(sign);
             self.text.push_str(&shown);
@@ -246,35 +253,35 @@ mod tests {
 
     use super::*;
 
-    fn text_of(view: &Value) -> String {
+    fn render_view(view: &Value) -> String {
         let id = RequestId::parse("0b1f6c1e-5a55-4f0c-9a3e-2d8f1c7d9b10").expect("an id");
-        text(&serde_json::from_str(&view.to_string()).expect("a diff"), &id)
+        render_for_status(&serde_json::from_str(&view.to_string()).expect("a diff"), &id)
     }
 
-    fn shown(entries: &Value) -> String {
-        text_of(&json!({"entries": entries, "truncated": false, "masked": false}))
+    fn render_entries(entries: &Value) -> String {
+        render_view(&json!({"entries": entries, "truncated": false, "masked": false}))
     }
 
-    fn replaced(before: &str, after: &str) -> String {
-        shown(&json!([{"op": "replace", "path": "", "before": before, "value": after}]))
+    fn render_replacement(before: &str, after: &str) -> String {
+        render_entries(&json!([{"op": "replace", "path": "", "before": before, "value": after}]))
     }
 
     #[test]
-    fn each_change_has_its_place_and_both_sides() {
+    fn each_change_shows_pointer_and_both_sides() {
         let entries = json!([
             {"op": "replace", "path": "/limits/0", "before": 100, "value": {"perMinute": 200}},
             {"op": "remove", "path": "/old", "before": "1"},
             {"op": "add", "path": "/none", "value": null},
         ]);
         let expected = " /limits/0\n (the type changes from number to json)\n-100\n+{\n+  \"perMinute\": 200\n+}\n /old\n-\"1\"\n /none\n+null";
-        assert_eq!(shown(&entries), expected);
-        assert_eq!(shown(&json!([])), " nothing changes");
+        assert_eq!(render_entries(&entries), expected);
+        assert_eq!(render_entries(&json!([])), " nothing changes");
     }
 
     #[test]
-    fn the_inverse_reads_like_the_change_back() {
+    fn inverse_equals_diff_of_reverse_change() {
         let change = |before: Value, after: Value, secret: &str| {
-            shown(&json!([
+            render_entries(&json!([
                 {"op": "replace", "path": "/limit", "before": before[0], "value": after[0]},
                 {"op": "replace", "path": "/lines", "before": before[1], "value": after[1]},
                 {"op": secret, "path": "/token"},
@@ -288,15 +295,15 @@ mod tests {
     }
 
     #[test]
-    fn a_small_change_of_a_long_text_is_found() {
+    fn small_change_in_long_text_is_found() {
         let before: Vec<_> = (0..5_000).map(|line| format!("line {line}")).collect();
         let mut after = before.clone();
         after[2_500] = "changed".to_owned();
-        let text = replaced(&before.join("\n"), &after.join("\n"));
+        let text = render_replacement(&before.join("\n"), &after.join("\n"));
         let expected = " line 2497\n line 2498\n line 2499\n-line 2500\n+changed\n line 2501\n line 2502\n line 2503";
         assert_eq!(text, expected);
         after[1_500] = "this too".to_owned();
-        let text = replaced(&before.join("\n"), &after.join("\n"));
+        let text = render_replacement(&before.join("\n"), &after.join("\n"));
         assert!(
             text.contains("-line 1500\n+this too\n") && text.contains("\n ...\n"),
             "{text}"
@@ -304,47 +311,47 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_cut_and_says_so() {
+    fn oversized_diff_is_truncated_with_hint() {
         let lines = vec!["a line"; 9_000].join("\n");
         for (before, after) in [
             ("", lines.as_str()),
             ("", &"x".repeat(40_000)),
             (&lines, &"\u{7}\n".repeat(40_000)),
         ] {
-            let text = replaced(before, after);
+            let text = render_replacement(before, after);
             assert!(text.len() <= MAX_BYTES, "{}", text.len());
             let hint =
                 " (cut here: all of it is at /api/v1/publish-requests/0b1f6c1e-5a55-4f0c-9a3e-2d8f1c7d9b10 of a node)";
             assert_eq!(text.lines().last(), Some(hint));
-            assert!(is_cut(&text));
+            assert!(is_truncated(&text));
         }
         let value = |text: &str| ConfigValue::from_text(text).expect("a value");
-        let whole = whole(Some(&value("old")), Some(&value(&lines)));
-        assert!(whole.lines().count() == 9_001 && !is_cut(&whole));
+        let whole = render_between(Some(&value("old")), Some(&value(&lines)));
+        assert!(whole.lines().count() == 9_001 && !is_truncated(&whole));
     }
 
     #[test]
-    fn a_text_that_looks_like_the_json_before_it_is_told_from_it() {
+    fn json_replaced_by_identical_string_notes_type_change() {
         let (json, text) = (json!({"a": 1}), "{\n  \"a\": 1\n}");
-        let shown = shown(&json!([{"op": "replace", "path": "", "before": json, "value": text}]));
+        let shown = render_entries(&json!([{"op": "replace", "path": "", "before": json, "value": text}]));
         assert!(shown.starts_with(" (the type changes from json to string)"), "{shown}");
     }
 
     #[test]
-    fn a_text_that_becomes_the_address_of_a_secret_is_a_change() {
-        let text = replaced("vault://a#b", "vault://a#b");
+    fn string_becoming_secret_reference_is_shown_as_change() {
+        let text = render_replacement("vault://a#b", "vault://a#b");
         assert_eq!(text, " (the type changes, and what it says does not)");
     }
 
     #[test]
-    fn a_value_cannot_hide_what_it_says() {
-        let text = replaced("a\nb", "a\u{1b}[2K\rb\n\u{202e}c");
+    fn control_characters_in_values_are_escaped() {
+        let text = render_replacement("a\nb", "a\u{1b}[2K\rb\n\u{202e}c");
         assert_eq!(text, "-a\n-b\n+a\\u{1b}[2K\\rb\n+\\u{202e}c");
     }
 
     #[test]
-    fn a_secret_is_not_shown() {
+    fn secret_value_is_masked() {
         let view = json!({"entries": [{"op": "replace", "path": ""}], "truncated": false, "masked": true});
-        assert_eq!(text_of(&view), " a secret value, which is not shown: replace");
+        assert_eq!(render_view(&view), " a secret value, which is not shown: replace");
     }
 }

@@ -8,16 +8,18 @@ use confman_api::namespace::{HistoryRetention, Workflow};
 use confman_api::principal::PrincipalKind;
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
-use super::identity::identity;
-use super::namespace::{retention, workflow};
-use super::{FieldError, subjects};
+use super::identity::convert_identity;
+use super::namespace::{convert_retention, convert_workflow};
+use super::{FieldError, parse_subjects};
 
 /// Root admins, identity and delegations.
 pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
     Ok(ClusterGovernance {
-        root_admins: subjects("spec.rootAdmins", &spec.root_admins)?.into_iter().collect(),
-        identity: identity("spec.identity", spec.identity.as_ref())?,
-        delegations: delegations(&spec.delegations)?,
+        root_admins: parse_subjects("spec.rootAdmins", &spec.root_admins)?
+            .into_iter()
+            .collect(),
+        identity: convert_identity("spec.identity", spec.identity.as_ref())?,
+        delegations: convert_delegations(&spec.delegations)?,
     })
 }
 
@@ -42,31 +44,31 @@ pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
 }
 
 /// What holds where no namespace says otherwise: the workflow of `/`, and how long versions stay.
-pub fn defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<HistoryRetention>), FieldError> {
+pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<HistoryRetention>), FieldError> {
     let Some(defaults) = &spec.defaults else {
         return Ok((Workflow::REVIEWED, None));
     };
     let given = defaults.workflow.as_ref();
-    let workflow = given.map(|given| workflow("spec.defaults.workflow", given));
+    let workflow = given.map(|given| convert_workflow("spec.defaults.workflow", given));
     let given = defaults.history_retention.as_ref();
-    let retention = given.map(|given| retention("spec.defaults.historyRetention", given));
+    let retention = given.map(|given| convert_retention("spec.defaults.historyRetention", given));
     Ok((
         workflow.transpose()?.unwrap_or(Workflow::REVIEWED),
         retention.transpose()?,
     ))
 }
 
-fn delegations(given: &[Delegation]) -> Result<Delegations, FieldError> {
-    let of_one = |(index, delegation): (usize, &Delegation)| {
-        let parse = |(place, path): (usize, &String)| {
-            let field = format!("spec.delegations[{index}].paths[{place}]");
+fn convert_delegations(given: &[Delegation]) -> Result<Delegations, FieldError> {
+    let convert_one = |(index, delegation): (usize, &Delegation)| {
+        let parse = |(position, path): (usize, &String)| {
+            let field = format!("spec.delegations[{index}].paths[{position}]");
             NamespacePath::parse(path).map_err(|error| FieldError::new(&field, error))
         };
         let paths = delegation.paths.iter().enumerate().map(parse);
         let paths = paths.collect::<Result<BTreeSet<_>, _>>()?;
         Ok((delegation.kubernetes_namespace.clone(), paths))
     };
-    given.iter().enumerate().map(of_one).collect()
+    given.iter().enumerate().map(convert_one).collect()
 }
 
 #[cfg(test)]
@@ -74,9 +76,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_that_is_none_is_named_by_its_place() {
+    fn invalid_delegation_path_error_names_its_index() {
         let given = |path: &str| {
-            delegations(&[Delegation {
+            convert_delegations(&[Delegation {
                 kubernetes_namespace: "payments".to_owned(),
                 paths: vec!["/teams/payments".to_owned(), path.to_owned()],
             }])

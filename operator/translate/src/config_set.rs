@@ -12,16 +12,17 @@ use confman_crds::{
 };
 use serde_json::Value;
 
-use super::request::{check_total_size, key_change, request_spec};
-use super::text::cut;
+use super::request::{check_total_size, convert_key_change, request_spec};
+use super::text::truncate;
 use super::{FieldError, all_or_errors, has_large_number, terms};
+pub use crate::compat::config_set::*;
 
 /// Leaves room for the suffix in a request's name.
 const MAX_PREFIX_CHARS: usize = 200;
 
 /// What a write of a `ConfigSet` means.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Written {
+pub enum WriteEffect {
     /// The same values again: the last edit stays.
     Unchanged,
     /// There is nothing to publish or delete.
@@ -68,9 +69,9 @@ pub fn has_null(value: &Value) -> bool {
 }
 
 /// The desired values, or every entry that is invalid.
-pub fn desired(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, ConfigValue>, FieldError> {
+pub fn desired_values(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, ConfigValue>, FieldError> {
     let entries = entries(spec);
-    check_count(entries.len())?;
+    check_key_count(entries.len())?;
     let mut seen = BTreeSet::new();
     let changes = all_or_errors(entries.iter().map(|(map, entry)| {
         let field = format!("spec.{map}.{}", entry.key);
@@ -86,14 +87,14 @@ pub fn desired(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, ConfigValue>,
                 "it has a number over 9007199254740992, which may have been rounded; quote it, or use spec.jsonValues";
             return Err(FieldError::new(&field, detail));
         }
-        key_change(&field, entry).map_err(|error| FieldError::new(&field, error.detail))
+        convert_key_change(&field, entry).map_err(|error| FieldError::new(&field, error.detail))
     }))?;
     check_total_size("spec.values", &changes)?;
     let values = changes.into_iter();
     Ok(values.filter_map(|change| Some((change.key, change.value?))).collect())
 }
 
-fn check_count(keys: usize) -> Result<(), FieldError> {
+fn check_key_count(keys: usize) -> Result<(), FieldError> {
     let limit = RequestSpec::MAX_KEYS;
     if keys > limit {
         let detail = format!("{keys} keys are listed or pruned, the limit is {limit}; split the ConfigSet");
@@ -103,7 +104,7 @@ fn check_count(keys: usize) -> Result<(), FieldError> {
 }
 
 /// The keys that `stored` has published and `spec` would prune.
-fn prunable(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String> {
+fn keys_to_prune(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String> {
     let Some(status) = stored.and_then(|stored| stored.status.as_ref()).filter(|_| spec.prune) else {
         return Vec::new();
     };
@@ -121,8 +122,8 @@ fn unpublished_authors(stored: &ConfigSet) -> impl Iterator<Item = &String> {
 }
 
 fn is_resubmitted(stored: &ConfigSet, new: &ConfigSet) -> bool {
-    let of = |set: &ConfigSet| set.metadata.annotations.as_ref()?.get(RESUBMIT).cloned();
-    of(new).is_some() && of(new) != of(stored)
+    let annotation = |set: &ConfigSet| set.metadata.annotations.as_ref()?.get(RESUBMIT).cloned();
+    annotation(new).is_some() && annotation(new) != annotation(stored)
 }
 
 /// The last edit, while its request can still be published.
@@ -141,89 +142,93 @@ fn open_edit(stored: &ConfigSet) -> Option<&ConfigSetEdit> {
 }
 
 /// Whether `spec` adds an author while the request, which does not exclude them, can still be approved.
-fn names_another_author(stored: &ConfigSet, spec: &ConfigSetSpec) -> bool {
+fn adds_author(stored: &ConfigSet, spec: &ConfigSetSpec) -> bool {
     let known: Vec<_> = unpublished_authors(stored).collect();
     open_edit(stored).is_some() && spec.on_behalf_of.iter().any(|name| !known.contains(&name))
 }
 
 /// Whether `spec` changes the terms of an open request, to `wanted`.
-fn changes_terms(stored: &ConfigSet, spec: &ConfigSetSpec, wanted: Terms) -> bool {
+fn changes_terms(stored: &ConfigSet, spec: &ConfigSetSpec, new_terms: Terms) -> bool {
     // Compared with the spec too: `wanted` changes by itself once `publishAt` passes.
-    terms::of_set(&stored.spec) != terms::of_set(spec)
-        && open_edit(stored).is_some_and(|edit| terms::of_edit(edit) != Ok(wanted))
+    terms::from_config_set(&stored.spec) != terms::from_config_set(spec)
+        && open_edit(stored).is_some_and(|edit| terms::from_edit(edit) != Ok(new_terms))
 }
 
 /// The `publishAt` that has passed and is left over from an earlier write. Edits ignore it.
 pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
-    let at = terms::of_set(spec).ok()?.publish_at.filter(|at| *at <= now)?;
-    (terms::of_set(&stored.spec).ok()?.publish_at == Some(at)).then_some(at)
+    let at = terms::from_config_set(spec).ok()?.publish_at.filter(|at| *at <= now)?;
+    (terms::from_config_set(&stored.spec).ok()?.publish_at == Some(at)).then_some(at)
 }
 
 /// The terms of a request that `spec` would make now.
-fn wanted_terms(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> Result<Terms, FieldError> {
-    let mut wanted = terms::of_set(spec)?;
+fn terms_for_new_request(
+    stored: Option<&ConfigSet>,
+    spec: &ConfigSetSpec,
+    now: Timestamp,
+) -> Result<Terms, FieldError> {
+    let mut new_terms = terms::from_config_set(spec)?;
     if stored.is_some_and(|stored| expired_schedule(stored, spec, now).is_some()) {
-        wanted.publish_at = None;
+        new_terms.publish_at = None;
     }
-    terms::check_schedule(wanted, now)?;
-    Ok(wanted)
+    terms::check_schedule(new_terms, now)?;
+    Ok(new_terms)
 }
 
 /// The keys that were changed from elsewhere, and that `spec` sets back although their value in it is not edited.
-pub fn overwritten<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
+pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
     let drifted = stored.status.as_ref().map(|status| &status.drifted_keys);
     let Some(drifted) = drifted.filter(|keys| !keys.is_empty()) else {
         return Vec::new();
     };
     let (before, after) = (
-        desired(&stored.spec).unwrap_or_default(),
-        desired(spec).unwrap_or_default(),
+        desired_values(&stored.spec).unwrap_or_default(),
+        desired_values(spec).unwrap_or_default(),
     );
-    let is_kept = |key: &&str| {
+    let is_unedited = |key: &&str| {
         ConfigKey::parse(key).is_ok_and(|key| after.contains_key(&key) && after.get(&key) == before.get(&key))
     };
-    drifted.iter().map(String::as_str).filter(is_kept).collect()
+    drifted.iter().map(String::as_str).filter(is_unedited).collect()
 }
 
 /// The reason that reviewers read. It names what is overwritten first, since the editor may not have meant that.
-fn reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<String> {
-    let keys = stored.map(|stored| overwritten(stored, spec)).unwrap_or_default();
+fn request_reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<String> {
+    let keys = stored.map(|stored| overwritten_keys(stored, spec)).unwrap_or_default();
     if keys.is_empty() {
         return spec.reason.clone();
     }
     let given = spec.reason.as_deref().unwrap_or_default();
     let text = format!(
         "[overwrites changes from elsewhere: {}] {given}",
-        cut(&keys.join(", "), 512)
+        truncate(&keys.join(", "), 512)
     );
-    Some(cut(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
+    Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }
 
 /// What it means that `username` writes `new` over `stored`.
-pub fn written(
+pub fn classify_write(
     stored: Option<&ConfigSet>,
     new: &ConfigSet,
     username: &str,
     now: Timestamp,
-) -> Result<Written, FieldError> {
-    let (spec, values) = (&new.spec, desired(&new.spec)?);
-    let terms = wanted_terms(stored, spec, now)?;
-    let deletes = prunable(stored, spec);
+) -> Result<WriteEffect, FieldError> {
+    let (spec, values) = (&new.spec, desired_values(&new.spec)?);
+    let terms = terms_for_new_request(stored, spec, now)?;
+    let deletes = keys_to_prune(stored, spec);
     let is_unchanged = |stored: &ConfigSet| {
         let before = stored.spec.edit.iter().flat_map(|edit| &edit.deletes);
-        desired(&stored.spec).is_ok_and(|old| old == values)
+        desired_values(&stored.spec).is_ok_and(|old| old == values)
             && (stored.spec.prune == spec.prune || before.eq(&deletes))
             && !is_resubmitted(stored, new)
-            && !names_another_author(stored, spec)
+            && !adds_author(stored, spec)
             && !changes_terms(stored, spec, terms)
     };
     if stored.is_some_and(is_unchanged) {
-        return Ok(Written::Unchanged);
+        return Ok(WriteEffect::Unchanged);
     }
     if values.is_empty() && deletes.is_empty() {
-        return Ok(Written::Empty);
+        return Ok(WriteEffect::Empty);
     }
-    check_count(values.len() + deletes.len())?;
+    check_key_count(values.len() + deletes.len())?;
     let authors = stored.into_iter().flat_map(unpublished_authors);
     let others = authors.chain(&spec.on_behalf_of).filter(|name| *name != username);
     let contributors: Vec<String> = others.cloned().collect::<BTreeSet<_>>().into_iter().collect();
@@ -235,18 +240,18 @@ pub fn written(
         );
         return Err(FieldError::new("spec.onBehalfOf", detail));
     }
-    let request = spec_of_request(spec, &deletes, reason(stored, spec), contributors, terms);
-    Ok(Written::Edit(Box::new(request)))
+    let request = build_request_spec(spec, &deletes, request_reason(stored, spec), contributors, terms);
+    Ok(WriteEffect::Edit(Box::new(request)))
 }
 
 /// The request that `spec` stands for over `stored`, whether or not it is a new edit.
-pub fn pending(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
-    let terms = wanted_terms(stored, spec, now).unwrap_or_default();
-    spec_of_request(spec, &prunable(stored, spec), None, Vec::new(), terms)
+pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
+    let terms = terms_for_new_request(stored, spec, now).unwrap_or_default();
+    build_request_spec(spec, &keys_to_prune(stored, spec), None, Vec::new(), terms)
 }
 
 /// It lists every key, changed or not: the node works out the difference, so nobody else can choose a part.
-fn spec_of_request(
+fn build_request_spec(
     spec: &ConfigSetSpec,
     deletes: &[String],
     reason: Option<String>,
@@ -277,22 +282,22 @@ pub fn request_name(set: &str, nonce: &str) -> String {
 }
 
 /// The digest that the stamp of a request with this spec binds.
-pub fn digest_of(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
+pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
     request_spec(spec).map(|spec| spec_digest(&spec))
 }
 
 /// The request for the last edit of `set`; none unless its stamp is of the values that `set` has now.
-pub fn request(set: &ConfigSet) -> Option<PublishRequest> {
+pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
-    let terms = terms::of_edit(edit).ok()?;
-    let spec = spec_of_request(
+    let terms = terms::from_edit(edit).ok()?;
+    let spec = build_request_spec(
         &set.spec,
         &edit.deletes,
         edit.reason.clone(),
         edit.contributors.clone(),
         terms,
     );
-    if digest_of(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
+    if request_digest(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
         return None;
     }
     let request_name = request_name(&name, &edit.requested_by.nonce);
@@ -325,38 +330,44 @@ mod tests {
     }
 
     fn edit(stored: &ConfigSet, spec: Value) -> Option<Value> {
-        match written(Some(stored), &set(spec, Value::Null), "bob", now()).expect("it is valid") {
-            Written::Edit(spec) => Some(json!(spec)),
-            Written::Unchanged | Written::Empty => None,
+        match classify_write(Some(stored), &set(spec, Value::Null), "bob", now()).expect("it is valid") {
+            WriteEffect::Edit(spec) => Some(json!(spec)),
+            WriteEffect::Unchanged | WriteEffect::Empty => None,
         }
     }
 
-    fn by_ada(status: Value) -> ConfigSet {
+    fn edited_by_ada(status: Value) -> ConfigSet {
         let edit = json!({"requestedBy": {"username": "ada", "nonce": "n1"}, "contributors": ["cleo"]});
         set(json!({"values": {"a": 1, "b": "x"}, "edit": edit}), status)
     }
 
     #[test]
-    fn only_other_values_are_a_new_edit() {
-        let stored = by_ada(json!({}));
+    fn only_changed_values_or_resubmit_create_edit() {
+        let stored = edited_by_ada(json!({}));
         let same = json!({"values": {"a": 1}, "jsonValues": {"b": "\"x\""}, "reason": "r", "prune": true});
         assert_eq!(edit(&stored, same), None);
         assert!(edit(&stored, json!({"values": {"a": "1", "b": "x"}})).is_some());
         let mut again = stored.clone();
         again.metadata.annotations = Some([(RESUBMIT.to_owned(), "1".to_owned())].into());
         assert!(matches!(
-            written(Some(&stored), &again, "bob", now()),
-            Ok(Written::Edit(_))
+            classify_write(Some(&stored), &again, "bob", now()),
+            Ok(WriteEffect::Edit(_))
         ));
-        assert_eq!(written(Some(&again), &again, "bob", now()), Ok(Written::Unchanged));
-        assert_eq!(written(Some(&again), &stored, "bob", now()), Ok(Written::Unchanged));
+        assert_eq!(
+            classify_write(Some(&again), &again, "bob", now()),
+            Ok(WriteEffect::Unchanged)
+        );
+        assert_eq!(
+            classify_write(Some(&again), &stored, "bob", now()),
+            Ok(WriteEffect::Unchanged)
+        );
     }
 
     #[test]
-    fn authors_are_contributors_until_their_edit_is_published() {
+    fn authors_remain_contributors_until_edit_is_published() {
         let contributors = |status: Value| {
             let spec = json!({"values": {"a": 2}, "onBehalfOf": ["dan", "bob"]});
-            edit(&by_ada(status), spec).expect("an edit")["onBehalfOf"].clone()
+            edit(&edited_by_ada(status), spec).expect("an edit")["onBehalfOf"].clone()
         };
         assert_eq!(
             contributors(json!({"publishedEdit": "n0"})),
@@ -366,10 +377,10 @@ mod tests {
     }
 
     #[test]
-    fn naming_an_author_replaces_an_open_request_only() {
+    fn added_author_replaces_only_open_request() {
         let named = |status: Value, name: &str| {
             edit(
-                &by_ada(status),
+                &edited_by_ada(status),
                 json!({"values": {"a": 1, "b": "x"}, "onBehalfOf": [name]}),
             )
             .is_some()
@@ -381,25 +392,25 @@ mod tests {
     }
 
     #[test]
-    fn other_terms_replace_an_open_request_only() {
+    fn changed_terms_replace_only_open_request() {
         let spec = json!({"values": {"a": 1, "b": "x"}, "undoWindow": "60m", "autoUndo": true, "publishAt": FUTURE});
-        let request = edit(&by_ada(json!({"requestState": "Approved"})), spec.clone()).expect("an edit");
+        let request = edit(&edited_by_ada(json!({"requestState": "Approved"})), spec.clone()).expect("an edit");
         assert_eq!(
             [&request["undoWindow"], &request["autoUndo"], &request["publishAt"]],
             [&json!("1h"), &json!(true), &json!(FUTURE)]
         );
         let of_earlier_edit = json!({"request": "app-n0", "requestState": "Published", "publishedEdit": "n0"});
-        assert!(edit(&by_ada(of_earlier_edit), spec.clone()).is_some());
+        assert!(edit(&edited_by_ada(of_earlier_edit), spec.clone()).is_some());
         for status in [json!({"requestState": "Rejected"}), json!({"publishedEdit": "n1"})] {
-            assert_eq!(edit(&by_ada(status), spec.clone()), None);
+            assert_eq!(edit(&edited_by_ada(status), spec.clone()), None);
         }
     }
 
     #[test]
-    fn a_publish_at_that_has_passed_is_refused_if_new_and_ignored_if_left_over() {
+    fn past_publish_at_is_rejected_unless_left_over() {
         let spec = |a: i64| json!({"values": {"a": a, "b": "x"}, "publishAt": PAST});
-        let mut stored = by_ada(json!({"requestState": "PendingReview"}));
-        let refused = written(Some(&stored), &set(spec(1), Value::Null), "bob", now());
+        let mut stored = edited_by_ada(json!({"requestState": "PendingReview"}));
+        let refused = classify_write(Some(&stored), &set(spec(1), Value::Null), "bob", now());
         assert_eq!(refused.expect_err("it is past").field, "spec.publishAt");
         stored.spec.publish_at = Some(PAST.to_owned());
         stored.spec.edit.as_mut().expect("an edit").publish_at = Some(PAST.to_owned());
@@ -412,24 +423,24 @@ mod tests {
     }
 
     #[test]
-    fn reviewers_are_told_which_drifted_keys_an_edit_sets_back() {
-        let stored = by_ada(json!({"driftedKeys": ["a", "b"]}));
+    fn reason_lists_overwritten_drifted_keys() {
+        let stored = edited_by_ada(json!({"driftedKeys": ["a", "b"]}));
         let request = edit(&stored, json!({"values": {"a": 1, "b": "y"}, "reason": "new b"})).expect("an edit");
         assert_eq!(request["reason"], "[overwrites changes from elsewhere: a] new b");
     }
 
     #[test]
-    fn only_keys_that_it_published_are_pruned() {
-        let stored = by_ada(json!({"publishedKeys": ["a"]}));
+    fn prune_deletes_only_keys_published_by_set() {
+        let stored = edited_by_ada(json!({"publishedKeys": ["a"]}));
         assert_eq!(edit(&stored, json!({})), None);
         let pruned = edit(&stored, json!({"prune": true})).expect("an edit");
         assert_eq!(pruned["changes"], json!([{"key": "a", "operation": "Delete"}]));
     }
 
     #[test]
-    fn keys_that_would_not_fit_into_the_status_are_refused() {
+    fn keys_too_large_for_status_are_rejected() {
         let values: Value = (0..600).map(|number| (format!("{number:0250}"), json!(1))).collect();
-        let error = desired(&set(json!({"values": values}), Value::Null).spec).expect_err("too large");
+        let error = desired_values(&set(json!({"values": values}), Value::Null).spec).expect_err("too large");
         assert!(error.to_string().contains("the keys have 150000 bytes"), "{error}");
     }
 
@@ -437,7 +448,9 @@ mod tests {
     fn every_invalid_entry_is_listed() {
         let spec = json!({"values": {"a/b": 1, "n": [null], "twice": 1}, "secretRefs": {"s": "plain"},
             "binaryValues": {"twice": "AA==", "z": "?"}});
-        let error = desired(&set(spec, Value::Null).spec).expect_err("invalid").to_string();
+        let error = desired_values(&set(spec, Value::Null).spec)
+            .expect_err("invalid")
+            .to_string();
         for field in [
             "values.a/b",
             "values.n",

@@ -8,13 +8,13 @@ use confman_crds::{Humans, Identity as Spec, IdentityPreset, Issuer};
 use serde_json::{Value, json};
 
 use super::FieldError;
-use super::namespace::subject;
+use super::namespace::parse_subject;
 
 /// What `field` of the spec says; nothing can log anybody in where it says nothing.
 ///
 /// # Errors
 /// Names the field that breaks a limit.
-pub(super) fn identity(field: &str, given: Option<&Spec>) -> Result<Identity, FieldError> {
+pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Identity, FieldError> {
     let Some(given) = given else {
         return Ok(Identity::default());
     };
@@ -34,14 +34,14 @@ pub(super) fn identity(field: &str, given: Option<&Spec>) -> Result<Identity, Fi
         let field = format!("{field}.issuers[{index}]");
         // What is left to be wrong is the name of an algorithm.
         let unknown = |error| FieldError::new(&format!("{field}.algorithms"), error);
-        serde_json::from_value(issuer(&field, given)?).map_err(|error: serde_json::Error| unknown(error))
+        serde_json::from_value(issuer_json(&field, given)?).map_err(|error: serde_json::Error| unknown(error))
     });
     let mut identity = Identity {
         issuers: issuers.collect::<Result<_, _>>()?,
         client_ca_pem: client_ca_pem.clone(),
-        aliases: persons(&format!("{field}.aliases"), aliases)?,
+        aliases: parse_aliases(&format!("{field}.aliases"), aliases)?,
         anonymous_reads: *anonymous_reads,
-        preset: preset.map(preset_of),
+        preset: preset.map(convert_preset),
         aws_roles: aws_roles.clone(),
         ..Identity::default()
     };
@@ -61,7 +61,7 @@ pub(super) fn identity(field: &str, given: Option<&Spec>) -> Result<Identity, Fi
     Ok(identity)
 }
 
-fn preset_of(preset: IdentityPreset) -> Preset {
+fn convert_preset(preset: IdentityPreset) -> Preset {
     match preset {
         IdentityPreset::Generic => Preset::Generic,
         IdentityPreset::Eks => Preset::Eks,
@@ -72,7 +72,7 @@ fn preset_of(preset: IdentityPreset) -> Preset {
 }
 
 /// As the nodes write it, which knows what holds where nothing is said.
-fn issuer(field: &str, given: &Issuer) -> Result<Value, FieldError> {
+fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
     let Issuer {
         realm,
         url,
@@ -120,10 +120,10 @@ fn issuer(field: &str, given: &Issuer) -> Result<Value, FieldError> {
     Ok(Value::Object(fixed.chain(given).collect()))
 }
 
-fn persons(field: &str, given: &BTreeMap<String, String>) -> Result<BTreeMap<Principal, Principal>, FieldError> {
+fn parse_aliases(field: &str, given: &BTreeMap<String, String>) -> Result<BTreeMap<Principal, Principal>, FieldError> {
     let pairs = given
         .iter()
-        .map(|(login, person)| Ok((subject(field, login)?, subject(field, person)?)));
+        .map(|(login, person)| Ok((parse_subject(field, login)?, parse_subject(field, person)?)));
     pairs.collect()
 }
 
@@ -135,29 +135,29 @@ mod tests {
         serde_json::from_str(json).expect("a spec")
     }
 
-    fn refused(json: &str) -> String {
-        let refused = identity("spec.identity", Some(&spec(json)));
+    fn error_message(json: &str) -> String {
+        let refused = convert_identity("spec.identity", Some(&spec(json)));
         refused.expect_err("it is refused").to_string()
     }
 
     #[test]
-    fn nothing_said_trusts_nobody() {
-        assert_eq!(identity("spec.identity", None), Ok(Identity::default()));
+    fn empty_identity_spec_trusts_no_login_source() {
+        assert_eq!(convert_identity("spec.identity", None), Ok(Identity::default()));
         assert_eq!(
-            identity("spec.identity", Some(&Spec::default())),
+            convert_identity("spec.identity", Some(&Spec::default())),
             Ok(Identity::default())
         );
     }
 
     #[test]
-    fn service_accounts_are_known_by_the_keys_in_the_spec() {
+    fn service_account_issuer_uses_inline_jwks() {
         let jwks = r#"{\"keys\":[{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"kid\":\"a\",\"alg\":\"EdDSA\",\"x\":\"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo\"}]}"#;
         let json = format!(
             r#"{{"issuers": [{{"realm": "kubernetes", "url": "https://kubernetes.default.svc", "audiences": ["confman"],
                 "algorithms": ["RS256", "EdDSA"], "subjects": "serviceAccounts", "jwks": "{jwks}"}}],
                 "aliases": {{"user:corp/ada": "user:ada"}}}}"#
         );
-        let identity = identity("spec.identity", Some(&spec(&json))).expect("it holds");
+        let identity = convert_identity("spec.identity", Some(&spec(&json))).expect("it holds");
         let [issuer] = identity.issuers.as_slice() else {
             unreachable!("one issuer: {identity:?}")
         };
@@ -172,8 +172,12 @@ mod tests {
     }
 
     #[test]
-    fn who_is_a_person_is_as_the_spec_says_and_as_everywhere_where_it_says_nothing() {
-        let humans = |json: &str| identity("spec.identity", Some(&spec(json))).expect("it holds").humans;
+    fn human_patterns_come_from_spec_or_defaults() {
+        let humans = |json: &str| {
+            convert_identity("spec.identity", Some(&spec(json)))
+                .expect("it holds")
+                .humans
+        };
         let usual = Identity::default().humans;
         assert_eq!(humans(r#"{"humans": {}, "groups": ["group:team-*"]}"#), usual);
         let without_robots = humans(r#"{"humans": {"exclude": ["user:*-bot"]}}"#);
@@ -181,7 +185,7 @@ mod tests {
             (&without_robots.include, without_robots.exclude.len()),
             (&usual.include, 1)
         );
-        let wrong = refused(r#"{"humans": {"include": ["corp/*"]}}"#);
+        let wrong = error_message(r#"{"humans": {"include": ["corp/*"]}}"#);
         assert!(
             wrong.starts_with("spec.identity.humans.include[0]: it must be"),
             "{wrong}"
@@ -189,17 +193,18 @@ mod tests {
     }
 
     #[test]
-    fn what_breaks_a_limit_is_named_by_its_field() {
-        let issuer = |more: &str| format!(r#"{{"issuers": [{{"realm": "corp", "audiences": ["confman"], {more}}}]}}"#);
-        let both = refused(&issuer(
+    fn invalid_identity_error_names_field() {
+        let issuer =
+            |extra: &str| format!(r#"{{"issuers": [{{"realm": "corp", "audiences": ["confman"], {extra}}}]}}"#);
+        let both = error_message(&issuer(
             r#""url": "https://a.example", "jwks": "{}", "jwksUrl": "https://b.example""#,
         ));
         assert_eq!(both, "spec.identity.issuers[0].jwks: give it or jwksUrl, not both");
-        let plain = refused(&issuer(r#""url": "http://a.example""#));
+        let plain = error_message(&issuer(r#""url": "http://a.example""#));
         assert!(plain.starts_with("spec.identity.issuers[0].url: it must be"), "{plain}");
-        let none = refused(&issuer(r#""url": "https://a.example", "algorithms": ["none"]"#));
+        let none = error_message(&issuer(r#""url": "https://a.example", "algorithms": ["none"]"#));
         assert!(none.starts_with("spec.identity.issuers[0].algorithms: "), "{none}");
-        let person = refused(r#"{"aliases": {"user:corp/ada": "ada lovelace!"}}"#);
+        let person = error_message(r#"{"aliases": {"user:corp/ada": "ada lovelace!"}}"#);
         assert!(person.starts_with("spec.identity.aliases: "), "{person}");
     }
 }

@@ -3,25 +3,25 @@
 use confman_api::effective_change::EffectiveChangeView;
 use confman_api::publish_request::{PublishRequestView, ReviewView};
 
-use crate::text::{cut, printable};
+use crate::text::{escape_unprintable, truncate};
 
 /// What `needsAdmin` asks of a request for values.
 pub const NEEDS_ADMIN: &str = "an admin of the namespace and of its parent must be among the approvers, because it \
                                overrides a descendant's value as final";
 
 /// Keys that a status lists.
-const MAX_LISTED: usize = 50;
+const MAX_LISTED_KEYS: usize = 50;
 const MAX_LINE_BYTES: usize = 2048;
 
 /// `review.effective` of `request`, a line for each key. A descendant's key has its whole path.
-pub fn lines(request: &PublishRequestView) -> Vec<String> {
+pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
     let line = |change: &EffectiveChangeView| {
         let key = if change.namespace == request.namespace {
             change.key.to_string()
         } else {
             change.namespace.join(&change.key)
         };
-        printable(&format!("{key}: {}", change.summary))
+        escape_unprintable(&format!("{key}: {}", change.summary))
     };
     let changes = request.review.iter().flat_map(|review| &review.effective);
     changes.map(line).collect()
@@ -40,14 +40,17 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
 
 /// As many of `lines` as a status has room for, and a count of the rest.
 pub fn excerpt(lines: &[String]) -> Vec<String> {
-    let rest = lines.len().saturating_sub(MAX_LISTED);
-    let listed = lines.iter().take(MAX_LISTED).map(|line| cut(line, MAX_LINE_BYTES));
+    let rest = lines.len().saturating_sub(MAX_LISTED_KEYS);
+    let listed = lines
+        .iter()
+        .take(MAX_LISTED_KEYS)
+        .map(|line| truncate(line, MAX_LINE_BYTES));
     listed.chain((rest > 0).then(|| format!("and {rest} more"))).collect()
 }
 
 /// Whether an [`excerpt`] leaves keys out.
-pub fn is_cut(excerpt: &[String]) -> bool {
-    excerpt.len() > MAX_LISTED
+pub fn is_truncated(writer: &[String]) -> bool {
+    writer.len() > MAX_LISTED_KEYS
 }
 
 #[cfg(test)]
@@ -55,11 +58,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn excerpt_of_many_keys_counts_the_rest() {
-        let of = |count| excerpt(&vec!["k: 1 → 2".to_owned(); count]);
-        assert!(!is_cut(&of(MAX_LISTED)));
-        let long = of(MAX_LISTED + 7);
-        assert!(is_cut(&long));
-        assert_eq!(long[MAX_LISTED..], ["and 7 more"]);
+    fn excerpt_of_many_keys_counts_omitted_ones() {
+        let excerpt_of = |count| excerpt(&vec!["k: 1 → 2".to_owned(); count]);
+        assert!(!is_truncated(&excerpt_of(MAX_LISTED_KEYS)));
+        let long = excerpt_of(MAX_LISTED_KEYS + 7);
+        assert!(is_truncated(&long));
+        assert_eq!(long[MAX_LISTED_KEYS..], ["and 7 more"]);
     }
 }

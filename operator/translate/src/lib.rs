@@ -1,6 +1,9 @@
 //! Between the fields of Kubernetes objects and the types of the state machine, the same for admission and controllers:
 //! what admission signs is what a node verifies.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod changes;
 mod cluster;
 pub mod config_set;
@@ -25,8 +28,11 @@ use confman_api::stamp::{RequesterStatement, ReviewStatement, Signed, StampedUse
 use confman_crds::{RequestedBy, Review, ReviewStamp};
 use serde_json::Value;
 
-pub use cluster::{admins_warning, cluster_governance, defaults};
-pub use namespace::{governance_digest, path, schema_in_config_map, settings, subjects, workflow};
+pub use self::compat::root::*;
+pub use cluster::{admins_warning, cluster_defaults, cluster_governance};
+pub use namespace::{
+    convert_workflow, governance_digest, namespace_path, namespace_settings, parse_subjects, schema_in_config_map,
+};
 pub use request::request_spec;
 pub use webhook::secret_file;
 
@@ -56,7 +62,7 @@ pub const MAX_DEPTH: usize = 32;
 
 /// Refuses JSON text that is nested too deeply, without parsing it: deep text is what parsers fail at.
 pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
-    let depth = depth(text.as_bytes());
+    let depth = nesting_depth(text.as_bytes());
     if depth > MAX_DEPTH {
         return Err(FieldError::new(
             field,
@@ -68,9 +74,9 @@ pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
 
 /// Whether `value` has a number beyond those that a double counts one by one.
 pub fn has_large_number(value: &Value) -> bool {
-    const LARGEST: f64 = 9_007_199_254_740_992.0;
+    const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
     match value {
-        Value::Number(number) => number.as_f64().is_none_or(|number| number.abs() > LARGEST),
+        Value::Number(number) => number.as_f64().is_none_or(|number| number.abs() > MAX_EXACT_INTEGER),
         Value::Array(items) => items.iter().any(has_large_number),
         Value::Object(members) => members.values().any(has_large_number),
         Value::Null | Value::Bool(_) | Value::String(_) => false,
@@ -78,7 +84,7 @@ pub fn has_large_number(value: &Value) -> bool {
 }
 
 /// How deep objects and arrays are nested in JSON text.
-pub fn depth(text: &[u8]) -> usize {
+pub fn nesting_depth(text: &[u8]) -> usize {
     let (mut depth, mut deepest, mut in_string, mut escaped) = (0_usize, 0, false, false);
     for byte in text {
         match byte {
@@ -129,20 +135,20 @@ pub fn requester_stamp(
     let field = |name: &str| format!("spec.requestedBy.{name}");
     Ok(Signed {
         statement: RequesterStatement {
-            cluster_id: parsed(&field("clusterId"), ClusterId::parse(&given.cluster_id))?,
+            cluster_id: in_field(&field("clusterId"), ClusterId::parse(&given.cluster_id))?,
             kubernetes_namespace: kubernetes_namespace.to_owned(),
             name: name.to_owned(),
-            spec_digest: parsed(&field("specDigest"), Digest::parse(&given.spec_digest))?,
+            spec_digest: in_field(&field("specDigest"), Digest::parse(&given.spec_digest))?,
             user: StampedUser {
                 username: given.username.clone(),
                 uid: given.uid.clone(),
                 groups: given.groups.clone(),
             },
             nonce: given.nonce.clone(),
-            time: parsed(&field("time"), Timestamp::parse(&given.time))?,
+            time: in_field(&field("time"), Timestamp::parse(&given.time))?,
         },
         key_id: given.key_id.clone(),
-        signature: parsed(&field("signature"), STANDARD.decode(&given.signature))?,
+        signature: in_field(&field("signature"), STANDARD.decode(&given.signature))?,
     })
 }
 
@@ -175,26 +181,26 @@ pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
 pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<ReviewStatement>, FieldError> {
     Ok(Signed {
         statement: ReviewStatement {
-            cluster_id: parsed("stamp.clusterId", ClusterId::parse(&stamp.cluster_id))?,
+            cluster_id: in_field("stamp.clusterId", ClusterId::parse(&stamp.cluster_id))?,
             object_uid: stamp.object_uid.clone(),
             requester: stamp.requester.clone(),
-            digest: parsed("reviewedDigest", Digest::parse(&review.reviewed_digest))?,
+            digest: in_field("reviewedDigest", Digest::parse(&review.reviewed_digest))?,
             user: StampedUser {
                 username: stamp.username.clone(),
                 uid: stamp.uid.clone(),
                 groups: stamp.groups.clone(),
             },
-            decision: decision(&review.decision)?,
+            decision: parse_decision(&review.decision)?,
             comment: review.comment.clone(),
-            time: parsed("stamp.time", Timestamp::parse(&stamp.time))?,
+            time: in_field("stamp.time", Timestamp::parse(&stamp.time))?,
         },
         key_id: stamp.key_id.clone(),
-        signature: parsed("stamp.signature", STANDARD.decode(&stamp.signature))?,
+        signature: in_field("stamp.signature", STANDARD.decode(&stamp.signature))?,
     })
 }
 
 /// A reviewer's decision.
-pub fn decision(text: &str) -> Result<Decision, FieldError> {
+pub fn parse_decision(text: &str) -> Result<Decision, FieldError> {
     match text {
         "Approve" => Ok(Decision::Approve),
         "Reject" => Ok(Decision::Reject),
@@ -227,7 +233,7 @@ fn all_or_errors<T>(results: impl Iterator<Item = Result<T, FieldError>>) -> Res
     Err(FieldError::new(&first.field, parts.join("; ")))
 }
 
-fn parsed<T, E: ToString>(field: &str, result: Result<T, E>) -> Result<T, FieldError> {
+fn in_field<T, E: ToString>(field: &str, result: Result<T, E>) -> Result<T, FieldError> {
     result.map_err(|error| FieldError::new(field, error.to_string()))
 }
 
@@ -236,13 +242,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn depth_counts_brackets_outside_of_strings() {
-        assert_eq!(depth(br#"{"a":[1,{"b":"}]["}]}"#), 3);
-        assert_eq!(depth(br#""\"[[[""#), 0);
+    fn nesting_depth_ignores_brackets_in_strings() {
+        assert_eq!(nesting_depth(br#"{"a":[1,{"b":"}]["}]}"#), 3);
+        assert_eq!(nesting_depth(br#""\"[[[""#), 0);
         let deep = "[".repeat(100_000);
-        let refused = check_depth("spec.json", &deep).expect_err("too deep");
+        let error = check_depth("spec.json", &deep).expect_err("too deep");
         assert_eq!(
-            refused.to_string(),
+            error.to_string(),
             "spec.json: it is nested 100000 levels deep, the limit is 32"
         );
     }

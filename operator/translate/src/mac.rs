@@ -35,10 +35,10 @@ pub fn governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed
 /// the digest of the annotation, so it is that digest whenever the annotation is in force.
 pub fn status_digests(
     annotations: &BTreeMap<String, String>,
-    in_force: Option<Digest>,
+    applied: Option<Digest>,
 ) -> (Option<String>, Option<String>) {
-    let signed = in_force.map(|digest| digest.to_string());
-    match governance_stamp(annotations).filter(|stored| in_force.is_some() && mac_of(stored) == in_force) {
+    let signed = applied.map(|digest| digest.to_string());
+    match governance_stamp(annotations).filter(|stored| applied.is_some() && mac_of(stored) == applied) {
         Some(stored) => (Some(stamp_digest(&stored).to_string()), signed),
         None => (signed, None),
     }

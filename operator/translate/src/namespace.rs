@@ -21,20 +21,20 @@ use confman_crds::{
 use super::{FieldError, terms};
 
 /// The settings of a namespace, without a schema that is kept in a `ConfigMap`.
-pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
+pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
         description: spec.description.clone(),
         labels: super::projection::labels(spec)?,
-        webhooks: super::webhook::webhooks(spec)?,
-        ..NamespaceSettings::from_governance(governance(spec)?)
+        webhooks: super::webhook::convert_webhooks(spec)?,
+        ..NamespaceSettings::from_governance(convert_governance(spec)?)
     })
 }
 
 /// Digest of what a governance stamp binds. Of a schema in a `ConfigMap` that is the digest in the spec, so that nobody who
 /// writes the `ConfigMap` can change what was stamped.
 pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
-    let settings = settings(spec)?;
+    let settings = namespace_settings(spec)?;
     Ok(match schema_in_config_map(spec)? {
         Some((_, pinned)) => confman_api::namespace::governance_digest_with(&settings, Some(pinned)),
         None => confman_api::namespace::governance_digest(&settings),
@@ -46,12 +46,12 @@ pub fn schema_in_config_map(spec: &ConfigNamespaceSpec) -> Result<Option<(&Schem
     let Some(reference) = spec.schema.as_ref().and_then(|schema| schema.config_map_ref.as_ref()) else {
         return Ok(None);
     };
-    let pinned = super::parsed("spec.schema.configMapRef.digest", Digest::parse(&reference.digest))?;
+    let pinned = super::in_field("spec.schema.configMapRef.digest", Digest::parse(&reference.digest))?;
     Ok(Some((reference, pinned)))
 }
 
-fn governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
-    let mut roles = spec.roles.as_ref().map(roles).transpose()?.unwrap_or_default();
+fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
+    let mut roles = spec.roles.as_ref().map(convert_roles).transpose()?.unwrap_or_default();
     if !spec.projections.is_empty() {
         // What the operator writes into ConfigMaps it must read, and whoever governs agrees to that like to any reader.
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
@@ -62,22 +62,22 @@ fn governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
         inherit: spec.inherit,
         roles,
         workflow: workflow
-            .map(|given| self::workflow("spec.workflow", given))
+            .map(|given| self::convert_workflow("spec.workflow", given))
             .transpose()?,
-        schema: spec.schema.as_ref().map(schema).transpose()?.flatten(),
+        schema: spec.schema.as_ref().map(convert_schema).transpose()?.flatten(),
         history_retention: spec
             .history_retention
             .as_ref()
-            .map(|given| retention("spec.historyRetention", given))
+            .map(|given| convert_retention("spec.historyRetention", given))
             .transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
-        freeze: spec.freeze.as_ref().map(freeze).transpose()?,
+        freeze: spec.freeze.as_ref().map(convert_freeze).transpose()?,
     })
 }
 
-fn freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
-    let from = terms::time("spec.freeze.from", given.from.as_deref())?;
-    let until = terms::time("spec.freeze.until", given.until.as_deref())?;
+fn convert_freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
+    let from = terms::parse_time("spec.freeze.from", given.from.as_deref())?;
+    let until = terms::parse_time("spec.freeze.until", given.until.as_deref())?;
     if let Some((from, until)) = from.zip(until).filter(|(from, until)| until <= from) {
         let detail = format!("{until} is not after spec.freeze.from, {from}; give a later time");
         return Err(FieldError::new("spec.freeze.until", detail));
@@ -87,11 +87,11 @@ fn freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
 }
 
 /// The path that a namespace declares.
-pub fn path(spec: &ConfigNamespaceSpec) -> Result<NamespacePath, FieldError> {
+pub fn namespace_path(spec: &ConfigNamespaceSpec) -> Result<NamespacePath, FieldError> {
     NamespacePath::parse(&spec.path).map_err(|error| FieldError::new("spec.path", error))
 }
 
-fn roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
+fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     let Roles {
         viewer,
         editor,
@@ -106,7 +106,7 @@ fn roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
         (Role::Admin, admin),
     ] {
         if !given.is_empty() {
-            let subjects = subjects(&format!("spec.roles.{role}"), given)?;
+            let subjects = parse_subjects(&format!("spec.roles.{role}"), given)?;
             assignments.insert(role, subjects.into_iter().collect::<BTreeSet<_>>());
         }
     }
@@ -114,17 +114,17 @@ fn roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
 }
 
 /// Role subjects, such as `user:ada`.
-pub fn subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, FieldError> {
-    let parse = |(index, text): (usize, &String)| subject(&format!("{field}[{index}]"), text);
+pub fn parse_subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, FieldError> {
+    let parse = |(index, text): (usize, &String)| parse_subject(&format!("{field}[{index}]"), text);
     given.iter().enumerate().map(parse).collect()
 }
 
 /// One role subject. A name may have a slash of its own, as on EKS: what stands before it is no realm then, and nobody would ever be
 /// the one that is meant.
-pub(super) fn subject(field: &str, text: &str) -> Result<Principal, FieldError> {
+pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldError> {
     let principal = Principal::parse(text).map_err(|error| FieldError::new(field, error))?;
-    let is_of_realm = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'-');
-    if principal.realm.bytes().all(is_of_realm) {
+    let is_realm_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'-');
+    if principal.realm.bytes().all(is_realm_byte) {
         return Ok(principal);
     }
     let (kind, name) = text.split_once(':').unwrap_or_default();
@@ -137,7 +137,7 @@ pub(super) fn subject(field: &str, text: &str) -> Result<Principal, FieldError> 
 }
 
 /// A workflow.
-pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
+pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
     let WorkflowSpec {
         require_approval,
         min_approvers,
@@ -151,8 +151,8 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         protect_inherited,
     } = given;
     let default_field = format!("{field}.defaultUndoWindow");
-    let default_undo_window = terms::window(&default_field, default_undo_window.as_deref())?;
-    let max_undo_window = terms::window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
+    let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
+    let max_undo_window = terms::parse_undo_window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
     if let Some((default, max)) = default_undo_window
         .zip(max_undo_window)
         .filter(|(default, max)| default > max)
@@ -161,7 +161,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         return Err(FieldError::new(&default_field, detail));
     }
     let in_range = |number: &u8| (1..=Workflow::MAX_APPROVERS).contains(number);
-    let least = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
+    let approvers = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
         let limit = Workflow::MAX_APPROVERS;
         FieldError::new(
             &format!("{field}.minApprovers"),
@@ -170,7 +170,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
     })?;
     Ok(Workflow {
         require_approval: *require_approval,
-        min_approvers: least,
+        min_approvers: approvers,
         default_undo_window,
         max_undo_window,
         max_keys_per_request: max_keys_per_request
@@ -198,7 +198,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
 }
 
 /// The binding of a schema, none yet of one in a `ConfigMap`. How an inline text is laid out means nothing.
-fn schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
+fn convert_schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
     match (&given.inline, &given.reference, &given.config_map_ref) {
         (Some(text), None, None) => {
             super::check_depth("spec.schema.inline", text)?;
@@ -219,7 +219,7 @@ fn schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
 }
 
 /// How long superseded versions stay.
-pub(super) fn retention(field: &str, given: &RetentionSpec) -> Result<HistoryRetention, FieldError> {
+pub(super) fn convert_retention(field: &str, given: &RetentionSpec) -> Result<HistoryRetention, FieldError> {
     let number = |name: &str, given: i32| {
         let negative = |_| FieldError::new(&format!("{field}.{name}"), "must not be negative");
         u32::try_from(given).map_err(negative)
@@ -234,31 +234,31 @@ pub(super) fn retention(field: &str, given: &RetentionSpec) -> Result<HistoryRet
 mod tests {
     use super::*;
 
-    fn spec(more: &str) -> ConfigNamespaceSpec {
-        let json = format!(r#"{{"clusterRef":{{"name":"demo"}},"path":"/teams/payments"{more}}}"#);
+    fn spec(extra: &str) -> ConfigNamespaceSpec {
+        let json = format!(r#"{{"clusterRef":{{"name":"demo"}},"path":"/teams/payments"{extra}}}"#);
         serde_json::from_str(&json).expect("a spec")
     }
 
-    fn governed(more: &str) -> Governance {
-        governance(&spec(more)).expect("it holds")
+    fn governance_with(extra: &str) -> Governance {
+        convert_governance(&spec(extra)).expect("it holds")
     }
 
     #[test]
-    fn nothing_said_is_as_in_the_ancestors() {
-        assert_eq!(governed(""), Governance::inherited());
+    fn empty_spec_inherits_all_governance() {
+        assert_eq!(governance_with(""), Governance::inherited());
     }
 
     #[test]
-    fn what_is_left_out_means_the_same_over_http() {
+    fn omitted_fields_default_as_over_http() {
         let over_http: Governance = serde_json::from_str(r#"{"workflow":{}}"#).expect("nothing must be said");
-        assert_eq!(over_http, governed(r#","workflow":{}"#));
+        assert_eq!(over_http, governance_with(r#","workflow":{}"#));
         let over_http: Governance = serde_json::from_str("{}").expect("nothing must be said");
-        assert_eq!(over_http, governed(""));
+        assert_eq!(over_http, governance_with(""));
     }
 
     #[test]
     fn every_governance_field_reaches_the_state_machine() {
-        let governance = governed(
+        let governance = governance_with(
             r#","owner":"payments@example.com","inherit":false,"roles":{"admin":["user:ada"]},
             "workflow":{"minApprovers":2,"publish":"manual","rollback":"instant","channels":["http"]},
             "schema":{"ref":{"path":"/teams","revision":3}},"historyRetention":{"versions":5,"days":30},"deletionPolicy":"Delete""#,
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stamp_binds_the_freeze_and_the_undo_windows() {
+    fn governance_digest_covers_freeze_and_undo_windows() {
         let digests = [
             "",
             r#","freeze":{}"#,
@@ -276,13 +276,13 @@ mod tests {
             r#","workflow":{"defaultUndoWindow":"1h"}"#,
             r#","workflow":{"maxUndoWindow":"1h"}"#,
         ]
-        .map(|more| governance_digest(&spec(more)).expect("it holds"));
+        .map(|extra| governance_digest(&spec(extra)).expect("it holds"));
         assert_eq!(BTreeSet::from(digests).len(), digests.len());
     }
 
     #[test]
-    fn a_projection_makes_the_operator_a_reader() {
-        let with = governed(
+    fn projection_grants_operator_viewer_role() {
+        let with = governance_with(
             r#","projections":[{"configMapName":"payments","format":"json"}],"roles":{"viewer":["key:reader"]}"#,
         );
         let readers = with.roles.get(&Role::Viewer).expect("there are readers");
@@ -291,10 +291,10 @@ mod tests {
     }
 
     #[test]
-    fn the_layout_of_a_schema_means_nothing() {
+    fn inline_schema_formatting_is_ignored() {
         let inline = |text: &str| {
-            let more = format!(r#","schema":{{"inline":{}}}"#, serde_json::json!(text));
-            governed(&more).schema
+            let extra = format!(r#","schema":{{"inline":{}}}"#, serde_json::json!(text));
+            governance_with(&extra).schema
         };
         assert_eq!(
             inline("{\n  \"type\": \"object\",\n  \"minProperties\": 1\n}\n"),
@@ -308,8 +308,8 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_a_slash_is_not_taken_for_a_realm() {
-        let given = |text: &str| subjects("spec.rootAdmins", &[text.to_owned()]);
+    fn username_with_slash_is_not_parsed_as_realm() {
+        let given = |text: &str| parse_subjects("spec.rootAdmins", &[text.to_owned()]);
         let wrong = given("user:arn:aws:iam::1:user/ada")
             .expect_err("it is no realm")
             .to_string();
@@ -322,8 +322,8 @@ mod tests {
     }
 
     #[test]
-    fn wrong_fields_are_named_with_what_is_wrong() {
-        for (more, message) in [
+    fn invalid_field_error_names_field_and_cause() {
+        for (extra, message) in [
             (
                 r#","schema":{}"#,
                 "spec.schema: give exactly one of inline, ref and configMapRef",
@@ -360,7 +360,7 @@ mod tests {
                 "spec.historyRetention.days: must not be negative",
             ),
         ] {
-            let error = governance(&spec(more)).expect_err(more).to_string();
+            let error = convert_governance(&spec(extra)).expect_err(extra).to_string();
             assert!(error.starts_with(message), "{error}");
         }
     }

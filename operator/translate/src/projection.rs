@@ -10,9 +10,10 @@ use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFor
 
 use super::FieldError;
 use super::rollout::{longest_soak, safeguards};
+pub use crate::compat::projection::*;
 
 /// What the nodes call the format and dialect of `projection`.
-pub fn format(projection: &Projection) -> ProjectionFormat {
+pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     match (projection.format, projection.dialect) {
         (Format::Keys, _) => ProjectionFormat::Keys,
         (Format::Json, _) => ProjectionFormat::Json,
@@ -31,7 +32,10 @@ pub(crate) fn labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, Stri
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();
     for projection in projections {
         let label = formats_label(projection.effective.unwrap_or(false));
-        formats.entry(label).or_default().insert(format(projection).name());
+        formats
+            .entry(label)
+            .or_default()
+            .insert(projection_format(projection).name());
     }
     let labels = formats.into_iter();
     let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));

@@ -7,11 +7,11 @@ use confman_api::publish_request::KeyChange;
 use confman_api::value::ConfigValue;
 use confman_crds::{KeyChange as ChangeSpec, PublishRequestSpec};
 
-use super::{FieldError, all_or_errors, check_depth, parsed};
+use super::{FieldError, all_or_errors, check_depth, in_field};
 
 /// The spec of a request without `requestedBy`: what the requester's stamp binds.
 pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError> {
-    let own = ChangeSpec {
+    let single_change = ChangeSpec {
         key: spec.key.clone(),
         operation: spec.operation.clone(),
         value: spec.value.clone(),
@@ -24,9 +24,9 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         expected_version: spec.expected_version,
     };
     let changes = if spec.changes.is_empty() {
-        vec![key_change("spec", &own)?]
-    } else if own == ChangeSpec::default() {
-        key_changes(&spec.changes)?
+        vec![convert_key_change("spec", &single_change)?]
+    } else if single_change == ChangeSpec::default() {
+        convert_key_changes(&spec.changes)?
     } else {
         return Err(FieldError::new(
             "spec.changes",
@@ -45,28 +45,28 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     Ok(RequestSpec {
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
-        terms: super::terms::of_request(spec)?,
-        expected_revision: version("spec.expectedRevision", spec.expected_revision)?,
+        terms: super::terms::from_request(spec)?,
+        expected_revision: convert_version("spec.expectedRevision", spec.expected_revision)?,
         ..changes
     })
 }
 
-fn key_changes(given: &[ChangeSpec]) -> Result<Vec<KeyChange>, FieldError> {
+fn convert_key_changes(given: &[ChangeSpec]) -> Result<Vec<KeyChange>, FieldError> {
     let numbered = given.iter().enumerate();
-    let changes = numbered.map(|(index, change)| key_change(&format!("spec.changes[{index}]"), change));
+    let changes = numbered.map(|(index, change)| convert_key_change(&format!("spec.changes[{index}]"), change));
     let changes = all_or_errors(changes)?;
     check_total_size("spec.changes", &changes)?;
     Ok(changes)
 }
 
 /// Most bytes of all keys of one object. Its status repeats them, and etcd stores 1.5 MiB.
-const MAX_KEY_BYTES: usize = 128 * 1024;
+const MAX_TOTAL_KEY_BYTES: usize = 128 * 1024;
 
 /// Refuses keys and values that together do not fit into one object.
 pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(), FieldError> {
     let key_bytes: usize = changes.iter().map(|change| change.key.as_str().len()).sum();
-    if key_bytes > MAX_KEY_BYTES {
-        let detail = format!("the keys have {key_bytes} bytes, the limit is {MAX_KEY_BYTES}; split the change");
+    if key_bytes > MAX_TOTAL_KEY_BYTES {
+        let detail = format!("the keys have {key_bytes} bytes, the limit is {MAX_TOTAL_KEY_BYTES}; split the change");
         return Err(FieldError::new(field, detail));
     }
     let values = changes.iter().filter_map(|change| change.value.as_ref());
@@ -80,38 +80,38 @@ pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(),
 }
 
 /// The change whose fields are at `at`.
-pub(crate) fn key_change(at: &str, spec: &ChangeSpec) -> Result<KeyChange, FieldError> {
+pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<KeyChange, FieldError> {
     let operation = match spec.operation.as_str() {
         "Put" | "" => Operation::Put,
         "Delete" => Operation::Delete,
         "Rollback" => Operation::Rollback,
         _ => {
             return Err(FieldError::new(
-                &format!("{at}.operation"),
+                &format!("{field_path}.operation"),
                 "must be Put, Delete or Rollback",
             ));
         }
     };
-    let key = parsed(&format!("{at}.key"), ConfigKey::parse(&spec.key))?;
-    let (value, draft) = content(at, spec, operation)?;
+    let key = in_field(&format!("{field_path}.key"), ConfigKey::parse(&spec.key))?;
+    let (value, draft) = value_or_draft(field_path, spec, operation)?;
     Ok(KeyChange {
         key,
         operation,
         value,
-        expected_version: version(&format!("{at}.expectedVersion"), spec.expected_version)?,
-        to_version: to_version(at, spec, operation)?,
+        expected_version: convert_version(&format!("{field_path}.expectedVersion"), spec.expected_version)?,
+        to_version: rollback_version(field_path, spec, operation)?,
         draft,
     })
 }
 
-fn version(field: &str, number: Option<i64>) -> Result<Option<u64>, FieldError> {
+fn convert_version(field: &str, number: Option<i64>) -> Result<Option<u64>, FieldError> {
     let convert = |number| u64::try_from(number).map_err(|_| FieldError::new(field, "must not be negative"));
     number.map(convert).transpose()
 }
 
-fn to_version(at: &str, spec: &ChangeSpec, operation: Operation) -> Result<Option<u64>, FieldError> {
-    let field = &format!("{at}.toVersion");
-    match (operation, version(field, spec.to_version)?) {
+fn rollback_version(field_path: &str, spec: &ChangeSpec, operation: Operation) -> Result<Option<u64>, FieldError> {
+    let field = &format!("{field_path}.toVersion");
+    match (operation, convert_version(field, spec.to_version)?) {
         (Operation::Rollback, None | Some(0)) => {
             let detail = "operation Rollback needs the version to go back to, 1 or more";
             Err(FieldError::new(field, detail))
@@ -126,8 +126,8 @@ fn to_version(at: &str, spec: &ChangeSpec, operation: Operation) -> Result<Optio
 }
 
 /// The value or the draft that a `Put` publishes; every other operation has neither.
-fn content(
-    at: &str,
+fn value_or_draft(
+    field_path: &str,
     spec: &ChangeSpec,
     operation: Operation,
 ) -> Result<(Option<ConfigValue>, Option<Digest>), FieldError> {
@@ -146,48 +146,48 @@ fn content(
         .collect();
     match (operation, given.as_slice()) {
         (Operation::Put, []) => Err(FieldError::new(
-            at,
+            field_path,
             "operation Put needs one of value, json, text, binary, secretRef and draft (null is written as json: \"null\")",
         )),
         (Operation::Put, [_]) => match &spec.draft {
             Some(draft) => {
-                let digest = parsed(&format!("{at}.draft.digest"), Digest::parse(&draft.digest))?;
+                let digest = in_field(&format!("{field_path}.draft.digest"), Digest::parse(&draft.digest))?;
                 Ok((None, Some(digest)))
             }
-            None => Ok((Some(value(at, spec)?), None)),
+            None => Ok((Some(parse_value(field_path, spec)?), None)),
         },
         (Operation::Put, [_, second, ..]) => Err(FieldError::new(
-            &format!("{at}.{second}"),
+            &format!("{field_path}.{second}"),
             format!(
-                "give exactly one of value, json, text, binary, secretRef and draft, not {at}.{} too",
+                "give exactly one of value, json, text, binary, secretRef and draft, not {field_path}.{} too",
                 given[0]
             ),
         )),
         (Operation::Delete | Operation::Rollback | Operation::Govern, []) => Ok((None, None)),
         (Operation::Delete | Operation::Rollback | Operation::Govern, [first, ..]) => {
             let detail = format!("operation {operation:?} publishes no value of yours; leave it out");
-            Err(FieldError::new(&format!("{at}.{first}"), detail))
+            Err(FieldError::new(&format!("{field_path}.{first}"), detail))
         }
     }
 }
 
 /// The one value that is given.
-fn value(at: &str, spec: &ChangeSpec) -> Result<ConfigValue, FieldError> {
-    let field = |name: &str| format!("{at}.{name}");
+fn parse_value(field_path: &str, spec: &ChangeSpec) -> Result<ConfigValue, FieldError> {
+    let field = |name: &str| format!("{field_path}.{name}");
     let (name, value) = if let Some(json) = &spec.json {
-        ("json", json_value(&field("json"), json)?)
+        ("json", parse_json_value(&field("json"), json)?)
     } else if let Some(text) = &spec.text {
-        ("text", parsed(&field("text"), ConfigValue::from_text(text))?)
+        ("text", in_field(&field("text"), ConfigValue::from_text(text))?)
     } else if let Some(binary) = &spec.binary {
-        ("binary", parsed(&field("binary"), ConfigValue::from_base64(binary))?)
+        ("binary", in_field(&field("binary"), ConfigValue::from_base64(binary))?)
     } else if let Some(address) = &spec.secret_ref {
         (
             "secretRef",
-            parsed(&field("secretRef"), ConfigValue::from_reference(address))?,
+            in_field(&field("secretRef"), ConfigValue::from_reference(address))?,
         )
     } else {
         let value = spec.value.as_ref().map(ToString::to_string).unwrap_or_default();
-        ("value", json_value(&field("value"), &value)?)
+        ("value", parse_json_value(&field("value"), &value)?)
     };
     let (actual, limit) = (value.canonical_bytes().len(), RequestSpec::MAX_VALUE_BYTES);
     if actual > limit {
@@ -199,7 +199,7 @@ fn value(at: &str, spec: &ChangeSpec) -> Result<ConfigValue, FieldError> {
     Ok(value)
 }
 
-fn json_value(field: &str, text: &str) -> Result<ConfigValue, FieldError> {
+fn parse_json_value(field: &str, text: &str) -> Result<ConfigValue, FieldError> {
     check_depth(field, text)?;
     ConfigValue::from_json_text(text).map_err(|error| FieldError::new(field, error))
 }
@@ -209,8 +209,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_operation_has_its_fields_and_no_others() {
-        let refused = |fields: &str| {
+    fn each_operation_accepts_only_its_own_fields() {
+        let invalid_field = |fields: &str| {
             let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k",{fields}}}"#);
             let spec: PublishRequestSpec = serde_json::from_str(&json).expect("a spec");
             request_spec(&spec).err().map(|error| error.field)
@@ -223,7 +223,7 @@ mod tests {
             r#""operation":"Delete""#.to_owned(),
             r#""operation":"Rollback","toVersion":3"#.to_owned(),
         ] {
-            assert_eq!(refused(&allowed), None, "{allowed}");
+            assert_eq!(invalid_field(&allowed), None, "{allowed}");
         }
         for (fields, named) in [
             (r#""operation":"Put""#, "spec"),
@@ -253,7 +253,7 @@ mod tests {
                 "spec.publishAt",
             ),
         ] {
-            assert_eq!(refused(fields).as_deref(), Some(named), "{fields}");
+            assert_eq!(invalid_field(fields).as_deref(), Some(named), "{fields}");
         }
     }
 
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_means_the_same_in_each_form() {
+    fn equivalent_value_forms_convert_equally() {
         let spec = |form: &str| {
             let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k","operation":"Put",{form}}}"#);
             let spec = serde_json::from_str(&json).expect("a spec");

@@ -48,14 +48,14 @@ pub struct WatchSettings {
     pub deadline: Period,
 }
 
-fn period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
     let parsed = text.map(Period::parse).transpose();
     parsed.map_err(|error| FieldError::new(field, error))
 }
 
-fn deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
+fn parse_deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
     let field = format!("{owner}.deadline");
-    match period(&field, text)? {
+    match parse_period(&field, text)? {
         Some(Period::ZERO) => Err(FieldError::new(
             &field,
             "no pod starts in 0s; set the time that a restart may take, such as 10m",
@@ -64,7 +64,7 @@ fn deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
     }
 }
 
-fn checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
+fn convert_checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
     let mut checks = BTreeMap::new();
     for (index, check) in given.iter().enumerate() {
         let field = format!("{owner}.checks[{index}]");
@@ -89,13 +89,13 @@ fn checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, F
 }
 
 /// The bake time of `projection`, which is at `index` of `spec.projections`.
-pub fn bake(index: usize, projection: &Projection) -> Result<Period, FieldError> {
+pub fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
     let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
-    Ok(period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
+    Ok(parse_period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
 }
 
 /// Validates `watch`.
-pub fn watch(watch: &Watch) -> Result<WatchSettings, FieldError> {
+pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     const FIELD: &str = "spec.watch";
     if watch.workloads.is_empty() && watch.checks.is_empty() {
         return Err(FieldError::new(FIELD, "name workloads, checks or both"));
@@ -105,16 +105,16 @@ pub fn watch(watch: &Watch) -> Result<WatchSettings, FieldError> {
         let detail = format!("{twice} is named twice; list each workload once");
         return Err(FieldError::new("spec.watch.workloads", detail));
     }
-    let bake = period("spec.watch.bake", watch.bake.as_deref())?.unwrap_or(DEFAULT_BAKE);
+    let bake = parse_period("spec.watch.bake", watch.bake.as_deref())?.unwrap_or(DEFAULT_BAKE);
     if bake == Period::ZERO {
         let detail = "0s would watch nothing; set a period such as 10m, or remove spec.watch";
         return Err(FieldError::new("spec.watch.bake", detail));
     }
     Ok(WatchSettings {
         workloads: watch.workloads.clone(),
-        checks: checks(FIELD, &watch.checks)?,
+        checks: convert_checks(FIELD, &watch.checks)?,
         bake,
-        deadline: deadline(FIELD, watch.deadline.as_deref())?,
+        deadline: parse_deadline(FIELD, watch.deadline.as_deref())?,
     })
 }
 
@@ -143,12 +143,12 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
         });
         let rules = RolloutRules {
             stages: stages.collect(),
-            bake: rollout.bake.as_ref().and(Some(bake(index, projection)?)),
+            bake: rollout.bake.as_ref().and(Some(bake_time(index, projection)?)),
         };
         safeguards.rollouts.insert(projection.config_map_name.clone(), rules);
     }
     if let Some(given) = given {
-        let watch = watch(given)?;
+        let watch = watch_settings(given)?;
         safeguards.watch = Some(WatchRules {
             bake: given.bake.as_ref().and(Some(watch.bake)),
             health: health(
@@ -165,12 +165,12 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
 pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
     let given = projection.rollout.as_ref().map_or(&[][..], |rollout| &rollout.stages);
     let mut stages = Vec::new();
-    for (place, stage) in given.iter().enumerate() {
-        let field = format!("spec.projections[{index}].rollout.stages[{place}]");
-        let soak = period(&format!("{field}.soak"), stage.soak.as_deref())?;
+    for (position, stage) in given.iter().enumerate() {
+        let field = format!("spec.projections[{index}].rollout.stages[{position}]");
+        let soak = parse_period(&format!("{field}.soak"), stage.soak.as_deref())?;
         let config_map = match &stage.config_map_name {
             Some(name) => name.clone(),
-            None if place + 1 == given.len() => projection.config_map_name.clone(),
+            None if position + 1 == given.len() => projection.config_map_name.clone(),
             None => format!("{}-{}", projection.config_map_name, stage.name),
         };
         if config_map.len() > MAX_NAME_BYTES {
@@ -183,8 +183,8 @@ pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, Field
             workloads: stage.workloads.clone(),
             soak: soak.unwrap_or(DEFAULT_SOAK),
             has_default_soak: soak.is_none(),
-            deadline: deadline(&field, stage.deadline.as_deref())?,
-            checks: checks(&field, &stage.checks)?,
+            deadline: parse_deadline(&field, stage.deadline.as_deref())?,
+            checks: convert_checks(&field, &stage.checks)?,
             field,
         });
     }
@@ -214,8 +214,8 @@ pub(crate) fn longest_soak(projections: &[Projection]) -> Result<Option<Period>,
                 let detail = format!("{other} also writes ConfigMap {config_map}; set another configMapName");
                 return Err(FieldError::new(&format!("{field}.configMapName"), detail));
             }
-            for (place, workload) in stage.workloads.iter().enumerate() {
-                let field = format!("{field}.workloads[{place}]");
+            for (position, workload) in stage.workloads.iter().enumerate() {
+                let field = format!("{field}.workloads[{position}]");
                 if let Some(other) = workloads.insert(workload.clone(), field.clone()) {
                     let detail = format!("{other} also names {workload}; list each workload once");
                     return Err(FieldError::new(&field, detail));
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_stage_has_the_projections_config_map_and_soaks_add_up() {
+    fn last_stage_uses_projection_config_map_and_soaks_sum() {
         let projections = projections(&json!({}));
         let stages = stages(0, &projections[0]).expect("they are valid");
         let names: Vec<_> = stages.iter().map(|stage| stage.config_map.as_str()).collect();
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_default_undo_window_within_the_soak_is_warned_about() {
+    fn default_undo_window_within_soak_warns() {
         for (window, is_short) in [("7m", true), ("8m", false), ("0s", false)] {
             let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections(&json!({})),
                 "workflow": {"minApprovers": 1, "defaultUndoWindow": window}});
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watch_that_would_watch_nothing_is_refused() {
+    fn empty_or_invalid_watch_is_rejected() {
         let api = json!({"kind": "Deployment", "name": "api"});
         for (given, field) in [
             (json!({}), "spec.watch"),
@@ -286,13 +286,13 @@ mod tests {
             (json!({"workloads": [api], "bake": "0s"}), "spec.watch.bake"),
             (json!({"workloads": [api], "deadline": "0s"}), "spec.watch.deadline"),
         ] {
-            let error = watch(&serde_json::from_value(given).expect("a watch")).expect_err(field);
+            let error = watch_settings(&serde_json::from_value(given).expect("a watch")).expect_err(field);
             assert_eq!(error.field, field);
         }
     }
 
     #[test]
-    fn an_invalid_stage_is_refused_with_its_field() {
+    fn invalid_stage_error_names_field() {
         let check = |mut check: Value| {
             check["name"] = json!("errors");
             check["query"] = check.get("query").cloned().unwrap_or(json!("up"));

@@ -10,42 +10,43 @@ use confman_crds::{
     PublishRequestStatus,
 };
 
-use super::{FieldError, parsed};
+use super::{FieldError, in_field};
+pub use crate::compat::terms::*;
 
 /// Reason of conditions and Events: a published request was undone.
 pub const UNDONE: &str = "Undone";
 /// Reason of conditions and refusals, and a condition of a `ConfigNamespace`: a freeze is in force.
 pub const FROZEN: &str = "Frozen";
 
-const UNDO_WINDOW: &str = "spec.undoWindow";
-const PUBLISH_AT: &str = "spec.publishAt";
+const UNDO_WINDOW_FIELD: &str = "spec.undoWindow";
+const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 
 /// The terms that a request asks for.
-pub fn of_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
+pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
     parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
 }
 
 /// The terms that reviewers approve: those of the spec, with the undo window that the status reports.
-pub fn in_force(request: &PublishRequest) -> Result<Terms, FieldError> {
-    let asked = of_request(&request.spec)?;
+pub fn effective(request: &PublishRequest) -> Result<Terms, FieldError> {
+    let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
-    let window = asked.undo_window.or(period("status.undoWindow", reported)?);
+    let window = requested.undo_window.or(parse_period("status.undoWindow", reported)?);
     Ok(Terms {
         undo_window: window.filter(|window| *window != Period::ZERO),
-        ..asked
+        ..requested
     })
 }
 
-pub(crate) fn of_set(spec: &ConfigSetSpec) -> Result<Terms, FieldError> {
+pub(crate) fn from_config_set(spec: &ConfigSetSpec) -> Result<Terms, FieldError> {
     parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
 }
 
-pub(crate) fn of_edit(edit: &ConfigSetEdit) -> Result<Terms, FieldError> {
+pub(crate) fn from_edit(edit: &ConfigSetEdit) -> Result<Terms, FieldError> {
     parse(edit.undo_window.as_deref(), edit.auto_undo, edit.publish_at.as_deref())
 }
 
 /// The terms of a request as the nodes report them.
-pub fn of_view(view: &PublishRequestView) -> Terms {
+pub fn from_view(view: &PublishRequestView) -> Terms {
     Terms {
         undo_window: view.undo_window,
         auto_undo: view.auto_undo,
@@ -54,7 +55,7 @@ pub fn of_view(view: &PublishRequestView) -> Terms {
 }
 
 fn parse(undo_window: Option<&str>, auto_undo: bool, publish_at: Option<&str>) -> Result<Terms, FieldError> {
-    let undo_window = window(UNDO_WINDOW, undo_window)?;
+    let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, undo_window)?;
     if auto_undo && undo_window == Some(Period::ZERO) {
         let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
         return Err(FieldError::new("spec.autoUndo", detail));
@@ -62,33 +63,33 @@ fn parse(undo_window: Option<&str>, auto_undo: bool, publish_at: Option<&str>) -
     Ok(Terms {
         undo_window,
         auto_undo,
-        publish_at: time(PUBLISH_AT, publish_at)?,
+        publish_at: parse_time(PUBLISH_AT_FIELD, publish_at)?,
     })
 }
 
-fn period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
-    parsed(field, text.map(Period::parse).transpose())
+fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+    in_field(field, text.map(Period::parse).transpose())
 }
 
 /// An undo window within the limit for all namespaces.
-pub(crate) fn window(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+pub(crate) fn parse_undo_window(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
     let limit = Workflow::MAX_UNDO_WINDOW;
-    match period(field, text)? {
+    match parse_period(field, text)? {
         Some(window) if window > limit => Err(FieldError::new(field, format!("{window} given, the limit is {limit}"))),
         window => Ok(window),
     }
 }
 
-pub(crate) fn time(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, FieldError> {
-    parsed(field, text.map(Timestamp::parse).transpose())
+pub(crate) fn parse_time(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, FieldError> {
+    in_field(field, text.map(Timestamp::parse).transpose())
 }
 
 /// Refuses a `publishAt` that has passed.
 pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
     match terms.publish_at {
-        Some(at) if at <= now => Err(FieldError::new(
-            PUBLISH_AT,
-            format!("{at} is in the past; give a later time, or remove it to publish on approval"),
+        Some(field_path) if field_path <= now => Err(FieldError::new(
+            PUBLISH_AT_FIELD,
+            format!("{field_path} is in the past; give a later time, or remove it to publish on approval"),
         )),
         Some(_) | None => Ok(()),
     }
@@ -99,12 +100,12 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
     let workflow = namespace.spec.workflow.as_ref();
     if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
         let detail = "workflow.publish is manual, so a publisher chooses the time; remove it";
-        return Err(FieldError::new(PUBLISH_AT, detail));
+        return Err(FieldError::new(PUBLISH_AT_FIELD, detail));
     }
     let limit = workflow.and_then(|workflow| Period::parse(workflow.max_undo_window.as_deref()?).ok());
     match terms.undo_window.zip(limit) {
         Some((window, limit)) if window > limit => Err(FieldError::new(
-            UNDO_WINDOW,
+            UNDO_WINDOW_FIELD,
             format!(
                 "{window} is longer than workflow.maxUndoWindow of {}, which is {limit}; shorten it",
                 namespace.spec.path
@@ -116,7 +117,7 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
 
 /// Refuses an undo that the status rules out. Only the nodes know whether a key has changed since.
 pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
-    const REVERT: &str = "request the old values with `kubectl confman revert`";
+    const REVERT_HINT: &str = "request the old values with `kubectl confman revert`";
     let state = status.state.as_deref().unwrap_or("not accepted yet");
     let until = status
         .undo_until
@@ -125,23 +126,23 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
     Err(match (&status.undone, until) {
         _ if state != "Published" => format!("the request is {state}; only a published one can be undone"),
         (Some(undone), _) => format!("the request was undone already, by {}", undone.by),
-        (None, None) => format!("the request has no undo window; {REVERT}"),
-        (None, Some(until)) if until < now => format!("its undo window ended at {until}; {REVERT}"),
+        (None, None) => format!("the request has no undo window; {REVERT_HINT}"),
+        (None, Some(until)) if until < now => format!("its undo window ended at {until}; {REVERT_HINT}"),
         (None, Some(_)) => return Ok(()),
     })
 }
 
 /// Who undid a request, when and why.
-pub fn undone(by: &impl Display, at: &impl Display, comment: Option<&str>) -> String {
+pub fn describe_undo(by: &impl Display, field_path: &impl Display, comment: Option<&str>) -> String {
     let why = comment.map(|comment| format!(": {comment}"));
-    format!("undone by {by} at {at}{}", why.unwrap_or_default())
+    format!("undone by {by} at {field_path}{}", why.unwrap_or_default())
 }
 
 /// The terms in words, such as `undo window 1h`; none without any.
 pub fn describe(terms: Terms) -> Option<String> {
     let window = terms.undo_window.filter(|window| *window != Period::ZERO);
     let parts = [
-        terms.publish_at.map(|at| format!("scheduled for {at}")),
+        terms.publish_at.map(|field_path| format!("scheduled for {field_path}")),
         window.map(|window| format!("undo window {window}")),
         terms
             .auto_undo

@@ -10,16 +10,16 @@ use confman_crds::{ConfigNamespaceSpec, Webhook, WebhookEvent as EventSpec, Webh
 use super::FieldError;
 
 /// The targets of a namespace.
-pub(super) fn webhooks(spec: &ConfigNamespaceSpec) -> Result<Vec<WebhookTarget>, FieldError> {
+pub(super) fn convert_webhooks(spec: &ConfigNamespaceSpec) -> Result<Vec<WebhookTarget>, FieldError> {
     let numbered = spec.webhooks.iter().enumerate();
     let targets: Vec<_> = numbered
-        .map(|(index, webhook)| target(&format!("spec.webhooks[{index}]"), &spec.path, webhook))
+        .map(|(index, webhook)| convert_webhook(&format!("spec.webhooks[{index}]"), &spec.path, webhook))
         .collect::<Result<_, _>>()?;
     WebhookTarget::check_all(&targets).map_err(|error| FieldError::new("spec.webhooks", error))?;
     Ok(targets)
 }
 
-fn target(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, FieldError> {
+fn convert_webhook(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, FieldError> {
     let Webhook {
         name,
         url,
@@ -30,25 +30,25 @@ fn target(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, F
         headers,
         values,
     } = webhook;
-    let wrong = |name: &str, error: &dyn std::fmt::Display| FieldError::new(&format!("{field}.{name}"), error);
+    let invalid = |name: &str, error: &dyn std::fmt::Display| FieldError::new(&format!("{field}.{name}"), error);
     Ok(WebhookTarget {
-        name: TargetName::parse(name).map_err(|error| wrong("name", &error))?,
-        url: public_url(url).map_err(|error| wrong("url", &error))?,
+        name: TargetName::parse(name).map_err(|error| invalid("name", &error))?,
+        url: parse_public_url(url).map_err(|error| invalid("url", &error))?,
         format: match format {
             None | Some(FormatSpec::Generic) => WebhookFormat::Generic,
             Some(FormatSpec::Slack) => WebhookFormat::Slack,
             Some(FormatSpec::Teams) => WebhookFormat::Teams,
         },
-        events: events.iter().map(|event| self::event(*event)).collect(),
-        secret: secret_file(path, name).map_err(|error| wrong("name", &error))?,
+        events: events.iter().map(|event| self::convert_event(*event)).collect(),
+        secret: secret_file(path, name).map_err(|error| invalid("name", &error))?,
         recursive: recursive.unwrap_or(false),
-        headers: WebhookHeaders::parse(headers.clone()).map_err(|error| wrong("headers", &error))?,
+        headers: WebhookHeaders::parse(headers.clone()).map_err(|error| invalid("headers", &error))?,
         values: *values,
     })
 }
 
 /// Nodes connect to public addresses, and to networks that the cluster opens. What a name stands for is known when it is connected to.
-fn public_url(text: &str) -> Result<WebhookUrl, String> {
+fn parse_public_url(text: &str) -> Result<WebhookUrl, String> {
     let url = WebhookUrl::parse(text).map_err(|error| error.to_string())?;
     match url.host() {
         WebhookHost::Address(address) => match classify(address).1 {
@@ -66,7 +66,7 @@ fn public_url(text: &str) -> Result<WebhookUrl, String> {
     }
 }
 
-fn event(event: EventSpec) -> WebhookEvent {
+fn convert_event(event: EventSpec) -> WebhookEvent {
     match event {
         EventSpec::Submitted => WebhookEvent::Submitted,
         EventSpec::Approved => WebhookEvent::Approved,

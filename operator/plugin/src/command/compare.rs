@@ -43,7 +43,7 @@ pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), F
         let diff = if is_sensitive {
             " a sensitive value, which is not shown\n".to_owned()
         } else {
-            changes::whole(before.as_ref(), after.as_ref())
+            changes::render_between(before.as_ref(), after.as_ref())
         };
         let shown = |side: Option<&EffectiveValueView>| {
             side.map(

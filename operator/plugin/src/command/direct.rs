@@ -155,7 +155,7 @@ pub(super) async fn submitted(
 ) -> Result<(), Failure> {
     // Only a read tells who can approve. The request is open whether or not that works.
     let mut request = review::read(nodes, opened.id.as_str()).await.unwrap_or(opened);
-    tell_effective(&inheritance::lines(&request));
+    tell_effective(&inheritance::effective_lines(&request));
     warnings::tell_all(&warnings::of_answer(&request.warnings));
     if wait.wait.is_some() && !request.state.is_final() {
         let mut progress = Progress::default();

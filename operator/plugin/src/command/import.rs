@@ -127,7 +127,7 @@ async fn preview_effective(view: &View, imported: &ImportResult, changes: &Chang
                     .effective
                     .retain(|change| !is_secret(view, imported, &change.key));
             }
-            inheritance::lines(&planned)
+            inheritance::effective_lines(&planned)
         }
         Err(error) => {
             let failure = view.nodes.failure("show the inherited values", &error);
@@ -190,7 +190,7 @@ async fn plan(
             let effective = view.values.get(key).map(value).transpose()?;
             // Overriding an inherited value with the same one adds a key.
             let replaced = effective.filter(|effective| Some(effective) != after.as_ref());
-            changes::whole(replaced.as_ref(), after.as_ref())
+            changes::render_between(replaced.as_ref(), after.as_ref())
         };
         diff.extend(["@ ", key.as_str(), "\n", &lines]);
         let kind = match (before, after) {

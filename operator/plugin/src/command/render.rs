@@ -71,7 +71,7 @@ async fn config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failu
         }
     }
     let mut set = ConfigSet::new(args.name.as_ref().unwrap_or(&object), spec);
-    config_set::written(None, &set, "", terms::now()).map_err(|error| invalid(&error))?;
+    config_set::classify_write(None, &set, "", terms::now()).map_err(|error| invalid(&error))?;
     set.metadata.namespace.clone_from(&options.namespace);
     Ok(set)
 }

@@ -9,86 +9,97 @@ use kube::ResourceExt as _;
 
 use super::model::Observed;
 use crate::error::with_causes;
-use crate::runtime::conditions::Wanted;
+use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
-const CONDITION: &str = "BackupSucceeded";
+const BACKUP_SUCCEEDED: &str = "BackupSucceeded";
 /// A backup takes a while, and one may fail and be taken again.
-const SLACK: Duration = Duration::from_hours(1);
+const OVERDUE_TOLERANCE: Duration = Duration::from_hours(1);
 
 /// Annotation of a cluster: a time, and there is to be a backup that is not older.
-const AFTER: &str = "confman.io/backup-after";
+const BACKUP_AFTER_ANNOTATION: &str = "confman.io/backup-after";
 /// Nodes forget what they know of backups when they restart: somebody who asked long ago has what they wanted.
-const ASKED_LATELY: Duration = Duration::from_hours(1);
+const BACKUP_REQUEST_TTL: Duration = Duration::from_hours(1);
 
 /// Clocks differ: one that was taken so short a time ago may be newer than it says, and is not followed by another yet.
-const BETWEEN_TWO: Duration = Duration::from_mins(2);
+const MIN_BACKUP_INTERVAL: Duration = Duration::from_mins(2);
 
 /// Lets the leader take a backup if somebody wants one now. The condition tells how it ended.
-pub(super) async fn take_if_wanted(observed: &Observed, context: &Context) {
+pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
     let now = Timestamp::from_millis(crate::runtime::conditions::now().0.as_millisecond());
-    if !is_wanted(&observed.cluster, &observed.answers, now) {
+    if !is_backup_requested(&observed.cluster, &observed.node_statuses, now) {
         return;
     }
-    let leads = |answer: &Option<NodeStatus>| answer.as_ref().is_some_and(|status| status.role == MemberRole::Leader);
-    let nodes = observed.nodes.iter().zip(&observed.answers);
-    let Some((leader, _)) = nodes.into_iter().find(|(_, answer)| leads(answer)) else {
+    let is_leader = |node_status: &Option<NodeStatus>| {
+        node_status
+            .as_ref()
+            .is_some_and(|status| status.role == MemberRole::Leader)
+    };
+    let nodes = observed.nodes.iter().zip(&observed.node_statuses);
+    let Some((leader, _)) = nodes.into_iter().find(|(_, node_status)| is_leader(node_status)) else {
         return;
     };
     let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
-    let courier = context.couriers.get(&observed.cluster).await;
-    let Some(courier) = courier
+    let client = context.couriers.get(&observed.cluster).await;
+    let Some(client) = client
         .ok()
-        .and_then(|courier| courier.for_endpoint(&leader.courier_url).ok())
+        .and_then(|client| client.for_endpoint(&leader.courier_url).ok())
     else {
         return;
     };
-    match courier.begin_backup().await {
+    match client.begin_backup().await {
         Ok(_) => tracing::info!(cluster, pod, "somebody wants a backup now"),
         Err(error) => tracing::warn!(cluster, pod, error = with_causes(&error), "cannot start a backup"),
     }
 }
 
 /// Whether the annotation asks for a newer backup than there is. One that failed since is an answer, too.
-fn is_wanted(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Timestamp) -> bool {
+fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>], now: Timestamp) -> bool {
     let after = cluster
         .annotations()
-        .get(AFTER)
+        .get(BACKUP_AFTER_ANNOTATION)
         .and_then(|text| Timestamp::parse(text).ok());
     let (Some(after), Some(_)) = (after, &cluster.spec.backup) else {
         return false;
     };
     let since = |at: Timestamp| u64::try_from(now.as_millis() - at.as_millis()).map(Duration::from_millis);
-    let told = answers.iter().flatten().map(|answer| &answer.backup);
-    let ended = told.flat_map(|backup| [backup.last_at, backup.failed.as_ref().map(|failed| failed.at)]);
-    let is_answer = |at: Timestamp| at >= after || since(at).is_ok_and(|since| since < BETWEEN_TWO);
-    since(after).is_ok_and(|asked| asked < ASKED_LATELY) && !ended.flatten().any(is_answer)
+    let backups = statuses.iter().flatten().map(|status| &status.backup);
+    let attempts = backups.flat_map(|backup| [backup.last_at, backup.failed.as_ref().map(|failed| failed.at)]);
+    let satisfies_request = |at: Timestamp| at >= after || since(at).is_ok_and(|since| since < MIN_BACKUP_INTERVAL);
+    since(after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.flatten().any(satisfies_request)
 }
 
 /// Whether backups are taken as the spec wants; none where it wants none.
-pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Timestamp) -> Option<Wanted> {
+pub(super) fn succeeded_condition(
+    cluster: &ConfmanCluster,
+    statuses: &[Option<NodeStatus>],
+    now: Timestamp,
+) -> Option<ConditionSpec> {
     let interval = cluster.spec.backup.as_ref()?.interval_seconds;
-    let after = cluster.annotations().get(AFTER).map(|text| Timestamp::parse(text));
+    let after = cluster
+        .annotations()
+        .get(BACKUP_AFTER_ANNOTATION)
+        .map(|text| Timestamp::parse(text));
     if let Some(Err(error)) = &after {
-        return Some(Wanted::new(
-            CONDITION,
+        return Some(ConditionSpec::new(
+            BACKUP_SUCCEEDED,
             "False",
             "InvalidTime",
-            format!("annotation {AFTER}: {error}"),
+            format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}"),
         ));
     }
-    let told = || answers.iter().flatten().map(|answer| &answer.backup);
-    let newest = told().filter_map(|backup| backup.last_at).max();
-    let failed = told()
+    let backups = || statuses.iter().flatten().map(|node| &node.backup);
+    let newest = backups().filter_map(|backup| backup.last_at).max();
+    let failed = backups()
         .filter_map(|backup| backup.failed.as_ref())
         .max_by_key(|failed| failed.at);
-    let said = |status, reason, message| Some(Wanted::new(CONDITION, status, reason, message));
+    let condition = |status, reason, message| Some(ConditionSpec::new(BACKUP_SUCCEEDED, status, reason, message));
     if let Some(failed) = failed.filter(|failed| Some(failed.at) > newest) {
         let before = newest.map_or_else(|| "there is none".to_owned(), |at| format!("the newest one is of {at}"));
-        return said("False", "Failed", format!("{}; {before}", failed.error));
+        return condition("False", "Failed", format!("{}; {before}", failed.error));
     }
     let Some(newest) = newest else {
-        return said(
+        return condition(
             "Unknown",
             "NoneYet",
             "the nodes know of none since they started".to_owned(),
@@ -99,31 +110,36 @@ pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>]
         && is_pending(after, now)
     {
         let message = format!("a backup after {after} is requested; the newest backup is of {newest}");
-        return said("Unknown", "Pending", message);
+        return condition("Unknown", "Pending", message);
     }
     let age = Duration::from_millis(u64::try_from(now.as_millis() - newest.as_millis()).unwrap_or(0));
-    let limit = Duration::from_secs(u64::try_from(interval).unwrap_or(0)) + SLACK;
+    let limit = Duration::from_secs(u64::try_from(interval).unwrap_or(0)) + OVERDUE_TOLERANCE;
     if interval > 0 && age > limit {
-        return said("False", "TooOld", format!("the newest backup is of {newest}"));
+        return condition("False", "TooOld", format!("the newest backup is of {newest}"));
     }
-    said("True", "Taken", format!("the newest backup is of {newest}"))
+    condition("True", "Taken", format!("the newest backup is of {newest}"))
 }
 
 /// Whether a backup that is requested for `after` is due. The clock of whoever set it may be a little ahead.
 fn is_pending(after: Timestamp, now: Timestamp) -> bool {
     let apart = Duration::from_millis(now.as_millis().abs_diff(after.as_millis()));
-    apart < if after <= now { ASKED_LATELY } else { BETWEEN_TWO }
+    apart
+        < if after <= now {
+            BACKUP_REQUEST_TTL
+        } else {
+            MIN_BACKUP_INTERVAL
+        }
 }
 
 /// `BackupsPruned=False` while old backups cannot be deleted. It is never true: nodes of 0.1.0 do not report pruning.
-pub(super) fn pruning_condition(answers: &[Option<NodeStatus>]) -> Option<Wanted> {
-    let reported = || answers.iter().flatten().map(|answer| &answer.backup);
+pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<ConditionSpec> {
+    let reported = || statuses.iter().flatten().map(|status| &status.backup);
     let failures = reported().filter_map(|backup| backup.prune_failed.as_ref());
     let failed = failures.max_by_key(|failed| failed.at)?;
     // A former leader keeps its failure after another node has taken a backup and pruned.
     let is_latest = reported().all(|backup| backup.last_at <= Some(failed.at));
     let message = format!("{}; pruning is tried again with the next backup", failed.error);
-    is_latest.then(|| Wanted::new("BackupsPruned", "False", "PruningFailed", message))
+    is_latest.then(|| ConditionSpec::new("BackupsPruned", "False", "PruningFailed", message))
 }
 
 #[cfg(test)]
@@ -132,12 +148,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::controllers::cluster::plan::tests::answer;
+    use crate::controllers::cluster::plan::tests::node_status;
 
     #[test]
-    fn failed_pruning_is_reported_until_a_later_backup_is_pruned() {
+    fn prune_failure_is_reported_until_later_backup() {
         let node = |last_at: i64, failed_at: Option<i64>| {
-            let mut status = answer(None, None);
+            let mut status = node_status(None, None);
             status.backup.last_at = Some(Timestamp::from_millis(last_at));
             status.backup.prune_failed = failed_at.map(|at| FailedBackup {
                 at: Timestamp::from_millis(at),
@@ -153,15 +169,15 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_is_wanted_until_one_is_taken_or_failed_after_the_time_that_was_asked_for() {
+    fn backup_is_requested_until_attempt_after_annotation_time() {
         let at = |minute: i64| Timestamp::from_millis(minute * 60_000);
         let cluster = |after: &str| -> ConfmanCluster {
             let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
-                "metadata": {"name": "demo", "annotations": {AFTER: after}},
+                "metadata": {"name": "demo", "annotations": {BACKUP_AFTER_ANNOTATION: after}},
                 "spec": {"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": {"url": "s3://backups/a"}}}});
             serde_json::from_value(cluster).expect("a cluster")
         };
-        let wanted = |last: Option<i64>, failed: Option<i64>, now: i64| {
+        let is_requested = |last: Option<i64>, failed: Option<i64>, now: i64| {
             let failed = failed.map(|minute| FailedBackup {
                 at: at(minute),
                 error: "no room".to_owned(),
@@ -173,21 +189,21 @@ mod tests {
             };
             let status = NodeStatus {
                 backup,
-                ..answer(None, None)
+                ..node_status(None, None)
             };
-            is_wanted(&cluster("1970-01-01T00:10:00Z"), &[None, Some(status)], at(now))
+            is_backup_requested(&cluster("1970-01-01T00:10:00Z"), &[None, Some(status)], at(now))
         };
-        assert!(wanted(None, None, 11));
-        assert!(wanted(Some(9), Some(8), 11));
-        assert!(!wanted(Some(9), None, 10), "the leader's clock may be behind");
-        assert!(!wanted(Some(11), None, 12));
-        assert!(!wanted(None, Some(11), 12));
-        assert!(!wanted(None, None, 9), "not before its time");
-        assert!(!wanted(None, None, 80), "nodes that restarted have forgotten it");
+        assert!(is_requested(None, None, 11));
+        assert!(is_requested(Some(9), Some(8), 11));
+        assert!(!is_requested(Some(9), None, 10), "the leader's clock may be behind");
+        assert!(!is_requested(Some(11), None, 12));
+        assert!(!is_requested(None, Some(11), 12));
+        assert!(!is_requested(None, None, 9), "not before its time");
+        assert!(!is_requested(None, None, 80), "nodes that restarted have forgotten it");
         let reason = |last: i64, now: i64| {
-            let mut status = answer(None, None);
+            let mut status = node_status(None, None);
             status.backup.last_at = Some(at(last));
-            let found = condition(&cluster("1970-01-01T00:10:00Z"), &[Some(status)], at(now));
+            let found = succeeded_condition(&cluster("1970-01-01T00:10:00Z"), &[Some(status)], at(now));
             found.expect("it has backups").reason
         };
         assert_eq!(reason(9, 10), "Pending");
@@ -195,7 +211,7 @@ mod tests {
         for (last, now) in [(11, 12), (1, 2), (9, 80)] {
             assert_eq!(reason(last, now), "Taken");
         }
-        let told = condition(&cluster("now"), &[], at(11)).expect("it has backups");
-        assert_eq!(told.reason, "InvalidTime");
+        let invalid = succeeded_condition(&cluster("now"), &[], at(11)).expect("it has backups");
+        assert_eq!(invalid.reason, "InvalidTime");
     }
 }

@@ -11,76 +11,79 @@ use kube::api::{DeleteParams, DynamicObject, ObjectMeta, Patch, PatchParams, Pos
 use kube::{Api, Resource as _, ResourceExt as _};
 use serde_json::json;
 
-use super::model::{CLUSTER_ID, Done, LOST, OF, Observed, Plan, Recovery, STAMP_KEYS, Step, TOKEN, Tracked};
+use super::model::{
+    CLUSTER_ID_ANNOTATION, ExecutionResult, LOST_CLUSTER_ID_ANNOTATION, Observed, Plan, PrunableObject,
+    RECOVERED_FROM_ANNOTATION, Recovery, STAMP_KEYS_ENTRY, Step, TOKEN_ENTRY,
+};
 use super::plan::recovery;
-use super::resources::unowned::{self, untrack_patch};
+use super::resources::prune_protection::{self, protection_patch};
 use super::resources::{self, metadata, secrets, tls};
 use crate::certificates::Authority;
 use crate::error::{Error, with_causes};
-use crate::names::{FIELD_MANAGER, Names};
-use crate::node_client::courier::CA;
+use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::node_client::clients::CA_ENTRY;
 use crate::runtime::context::Context;
 use crate::secret;
 use crate::uid_map::Forget as _;
 
 /// Entry of the CA's Secret: its key.
-const AUTHORITY_KEY: &str = "ca.key";
+const CA_KEY_ENTRY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
 
 /// Does it.
-pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<Done, Error> {
-    let mut done = Done::default();
-    let secrets = Secrets::new(observed, context);
+pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<ExecutionResult, Error> {
+    let mut result = ExecutionResult::default();
+    let secrets = ClusterSecrets::new(observed, context);
     for step in &plan.steps {
         match step {
-            Step::MakeAuthority => secrets.make_authority().await?,
-            Step::MakeNodesCertificates => secrets.make_nodes_certificates(observed).await?,
-            Step::MakeCourierCertificate => {
-                secrets.make_courier_certificate().await?;
-                context.couriers.known.forget(&observed.uid());
+            Step::CreateCa => secrets.create_ca().await?,
+            Step::IssueNodeCertificates => secrets.issue_node_certificates(observed).await?,
+            Step::IssueClientCertificate => {
+                secrets.issue_client_certificate().await?;
+                context.couriers.by_uid.forget(&observed.uid());
             }
-            Step::MakeToken => secrets.make_token(observed).await?,
-            Step::Untrack(tracked) => untrack(tracked, &secrets.names, context).await,
-            Step::Apply(objects) => apply(objects, observed, context).await?,
-            Step::Initialise(body) => initialise(body, observed, context, &mut done).await?,
+            Step::CreateBootstrapToken => secrets.create_bootstrap_token(observed).await?,
+            Step::ProtectFromPruning(object) => protect_from_pruning(object, &secrets.names, context).await,
+            Step::Apply(objects) => apply_resources(objects, observed, context).await?,
+            Step::Initialise(body) => bootstrap(body, observed, context, &mut result).await?,
             Step::RegisterStampKey(key) => register_stamp_key(key, observed, context).await?,
             Step::RetireStampKey(order) => retire_stamp_key(order, observed, context).await?,
-            Step::DeleteToken => secrets.delete_token().await?,
+            Step::DeleteBootstrapToken => secrets.delete_bootstrap_token().await?,
             Step::Recover { recovery, next } => {
-                secrets.recover(recovery, next).await?;
-                done.happened.push(recovery::begun(recovery, next));
+                secrets.record_recovery(recovery, next).await?;
+                result.events.push(recovery::started_event(recovery, next));
             }
-            Step::Change(act) => change::execute(act, observed, context, &mut done).await?,
+            Step::Change(operation) => change::execute(operation, observed, context, &mut result).await?,
         }
     }
-    Ok(done)
+    Ok(result)
 }
 
-async fn apply(objects: &[DynamicObject], observed: &Observed, context: &Context) -> Result<(), Error> {
+async fn apply_resources(objects: &[DynamicObject], observed: &Observed, context: &Context) -> Result<(), Error> {
     for object in objects {
-        let api = resources::api(object, &context.client)?;
+        let api = resources::api_for(object, &context.client)?;
         let params = PatchParams::apply(FIELD_MANAGER).force();
         let applied = api.patch(&object.name_any(), &params, &Patch::Apply(object)).await;
         applied.map_err(Error::kubernetes("apply an object of the cluster"))?;
     }
-    context.applied.done(&observed.uid(), objects);
+    context.applied.record(&observed.uid(), objects);
     Ok(())
 }
 
-async fn initialise(
+async fn bootstrap(
     body: &InitialiseRequest,
     observed: &Observed,
     context: &Context,
-    done: &mut Done,
+    result: &mut ExecutionResult,
 ) -> Result<(), Error> {
-    let courier = context.couriers.get(&observed.cluster).await?;
-    match courier.initialise(body).await {
+    let client = context.couriers.get(&observed.cluster).await?;
+    match client.initialise(body).await {
         Ok(recorded) => {
             let (term, index) = (recorded.position.term, recorded.position.index);
             tracing::info!(cluster = body.name, id = %body.cluster_id, term, index, "bootstrapped");
-            done.initialised = true;
+            result.initialised = true;
         }
-        Err(error) => done.refused = Some(with_causes(&error)),
+        Err(error) => result.node_error = Some(with_causes(&error)),
     }
     Ok(())
 }
@@ -91,9 +94,9 @@ async fn retire_stamp_key(
     observed: &Observed,
     context: &Context,
 ) -> Result<(), Error> {
-    let courier = context.couriers.get(&observed.cluster).await?;
+    let client = context.couriers.get(&observed.cluster).await?;
     let (cluster, key_id) = (observed.cluster.name_any(), &order.statement.key_id);
-    match courier.retire_stamp_key(&RetireStampKey { order: order.clone() }).await {
+    match client.retire_stamp_key(&RetireStampKey { order: order.clone() }).await {
         Ok(_) => tracing::info!(cluster, key_id, "retired a stamp key"),
         Err(error) => tracing::warn!(
             cluster,
@@ -111,10 +114,10 @@ async fn register_stamp_key(
     observed: &Observed,
     context: &Context,
 ) -> Result<(), Error> {
-    let courier = context.couriers.get(&observed.cluster).await?;
-    let answer = courier.register_stamp_key(&RegisterStampKey { key: key.clone() }).await;
+    let client = context.couriers.get(&observed.cluster).await?;
+    let result = client.register_stamp_key(&RegisterStampKey { key: key.clone() }).await;
     let (cluster, key_id) = (observed.cluster.name_any(), &key.statement.key.key_id);
-    match answer {
+    match result {
         Ok(_) => tracing::info!(cluster, key_id, "the cluster knows the next stamp key"),
         Err(error) => {
             let error = with_causes(&error);
@@ -125,39 +128,40 @@ async fn register_stamp_key(
 }
 
 /// The Secrets of one cluster.
-struct Secrets {
+struct ClusterSecrets {
     api: Api<Secret>,
-    names: Names,
+    names: ClusterNames,
     labels: metadata::Labels,
     id: String,
 }
 
-impl Secrets {
+impl ClusterSecrets {
     fn new(observed: &Observed, context: &Context) -> Self {
-        let names = Names::of(&observed.cluster);
+        let names = ClusterNames::for_cluster(&observed.cluster);
         Self {
-            api: context.api(&names.namespace),
-            labels: unowned::labels(metadata::labels(&observed.cluster, &names)),
+            api: context.namespaced_api(&names.namespace),
+            labels: prune_protection::secret_labels(metadata::labels(&observed.cluster, &names)),
             names,
             id: observed.id.clone(),
         }
     }
 
-    fn authority_name(&self) -> String {
+    fn ca_common_name(&self) -> String {
         format!("confman {}/{}", self.names.namespace, self.names.cluster)
     }
 
-    async fn make_authority(&self) -> Result<(), Error> {
-        let authority = Authority::new(&self.authority_name())?;
+    async fn create_ca(&self) -> Result<(), Error> {
+        let authority = Authority::new(&self.ca_common_name())?;
         let data = vec![
-            (CA.to_owned(), authority.certificate_pem().to_owned()),
-            (AUTHORITY_KEY.to_owned(), authority.key_pem()),
+            (CA_ENTRY.to_owned(), authority.certificate_pem().to_owned()),
+            (CA_KEY_ENTRY.to_owned(), authority.key_pem()),
         ];
         // Made by another operator meanwhile: that one holds.
-        self.create(self.secret(self.names.authority_secret(), data)).await
+        self.create_if_absent(self.build_secret(self.names.authority_secret(), data))
+            .await
     }
 
-    async fn authority(&self) -> Result<Authority, Error> {
+    async fn load_ca(&self) -> Result<Authority, Error> {
         let name = self.names.authority_secret();
         let secret = self.api.get(&name).await.map_err(Error::kubernetes("read the CA"))?;
         let entry = |entry: &str| {
@@ -166,53 +170,54 @@ impl Secrets {
                 detail: format!("it has no entry {entry}"),
             })
         };
-        let (certificate, key) = (entry(CA)?.to_owned(), entry(AUTHORITY_KEY)?);
-        Ok(Authority::load(&self.authority_name(), certificate, key)?)
+        let (certificate, key) = (entry(CA_ENTRY)?.to_owned(), entry(CA_KEY_ENTRY)?);
+        Ok(Authority::load(&self.ca_common_name(), certificate, key)?)
     }
 
     fn cluster_id(&self) -> Result<ClusterId, Error> {
         ClusterId::parse(&self.id).map_err(|_| Error::Incomplete("usable uid"))
     }
 
-    async fn make_nodes_certificates(&self, observed: &Observed) -> Result<(), Error> {
+    async fn issue_node_certificates(&self, observed: &Observed) -> Result<(), Error> {
         let hosts = tls::managed_hosts(&observed.cluster);
-        let data = secrets::of_nodes(&self.authority().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
-        let mut secret = self.leaves(self.names.nodes_secret(), data);
+        let data = secrets::issue_node_entries(&self.load_ca().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
+        let mut secret = self.certificate_secret(self.names.nodes_secret(), data);
         if !hosts.is_empty() {
             let annotations = secret.annotations_mut();
-            annotations.insert(secrets::HOSTS.to_owned(), secrets::named(&hosts));
+            annotations.insert(secrets::HOSTS_ANNOTATION.to_owned(), secrets::hosts_annotation(&hosts));
         }
         secret.metadata.owner_references = Some(observed.cluster.controller_owner_ref(&()).into_iter().collect());
-        self.write(secret).await
+        self.apply(secret).await
     }
 
-    async fn make_courier_certificate(&self) -> Result<(), Error> {
-        let data = secrets::of_courier(&self.authority().await?, &self.cluster_id()?)?;
-        self.write(self.leaves(self.names.courier_secret(), data)).await
+    async fn issue_client_certificate(&self) -> Result<(), Error> {
+        let data = secrets::issue_client_entries(&self.load_ca().await?, &self.cluster_id()?)?;
+        self.apply(self.certificate_secret(self.names.operator_client_secret(), data))
+            .await
     }
 
-    async fn make_token(&self, observed: &Observed) -> Result<(), Error> {
+    async fn create_bootstrap_token(&self, observed: &Observed) -> Result<(), Error> {
         let mut bytes = [0; TOKEN_BYTES];
         getrandom::fill(&mut bytes).map_err(|_| Error::Randomness)?;
         let token = hex::encode(bytes);
         let stamp_keys = json!(observed.stamp_key.iter().flatten().collect::<Vec<_>>());
         let entries = vec![
-            (TOKEN.to_owned(), token),
-            (STAMP_KEYS.to_owned(), stamp_keys.to_string()),
+            (TOKEN_ENTRY.to_owned(), token),
+            (STAMP_KEYS_ENTRY.to_owned(), stamp_keys.to_string()),
         ];
-        let mut secret = self.secret(self.names.bootstrap_secret(), entries);
+        let mut secret = self.build_secret(self.names.bootstrap_secret(), entries);
         secret.metadata.owner_references = Some(observed.cluster.controller_owner_ref(&()).into_iter().collect());
-        self.create(secret).await
+        self.create_if_absent(secret).await
     }
 
-    async fn delete_token(&self) -> Result<(), Error> {
+    async fn delete_bootstrap_token(&self) -> Result<(), Error> {
         let name = self.names.bootstrap_secret();
-        change::gone(self.api.delete(&name, &DeleteParams::default()).await.map(drop))
+        change::ignore_already_deleted(self.api.delete(&name, &DeleteParams::default()).await.map(drop))
     }
 
     /// Writes down with the CA that the cluster goes on under the id `next`, made of what is left.
-    async fn recover(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
-        let annotations = json!({CLUSTER_ID: next, LOST: recovery.lost, OF: recovery.pod});
+    async fn record_recovery(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
+        let annotations = json!({CLUSTER_ID_ANNOTATION: next, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         let params = PatchParams::apply(FIELD_MANAGER);
         let written = self.api.patch(&self.names.authority_secret(), &params, &patch).await;
@@ -222,15 +227,15 @@ impl Secrets {
     }
 
     /// A Secret with leaves, which are made again in time.
-    fn leaves(&self, name: String, data: Vec<(String, String)>) -> Secret {
-        let mut secret = self.secret(name, data);
+    fn certificate_secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
+        let mut secret = self.build_secret(name, data);
         secret
             .annotations_mut()
-            .insert(secrets::RENEW_AT.to_owned(), secrets::renew_at());
+            .insert(secrets::RENEW_AT_ANNOTATION.to_owned(), secrets::next_renewal_time());
         secret
     }
 
-    fn secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
+    fn build_secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
         let data = data
             .into_iter()
             .map(|(name, text)| (name, ByteString(text.into_bytes())));
@@ -239,7 +244,7 @@ impl Secrets {
                 name: Some(name),
                 namespace: Some(self.names.namespace.clone()),
                 labels: Some(self.labels.clone()),
-                annotations: Some([(CLUSTER_ID.to_owned(), self.id.clone())].into()),
+                annotations: Some([(CLUSTER_ID_ANNOTATION.to_owned(), self.id.clone())].into()),
                 ..ObjectMeta::default()
             },
             data: Some(data.collect()),
@@ -247,7 +252,7 @@ impl Secrets {
         }
     }
 
-    async fn create(&self, secret: Secret) -> Result<(), Error> {
+    async fn create_if_absent(&self, secret: Secret) -> Result<(), Error> {
         let params = PostParams {
             field_manager: Some(FIELD_MANAGER.to_owned()),
             ..PostParams::default()
@@ -259,7 +264,7 @@ impl Secrets {
         }
     }
 
-    async fn write(&self, secret: Secret) -> Result<(), Error> {
+    async fn apply(&self, secret: Secret) -> Result<(), Error> {
         let params = PatchParams::apply(FIELD_MANAGER).force();
         let written = self
             .api
@@ -272,16 +277,16 @@ impl Secrets {
 }
 
 /// Takes the label off, or says that the object stays. Nothing else has to wait for that: it is tried again with the next look.
-pub(crate) async fn untrack(tracked: &Tracked, names: &Names, context: &Context) {
+pub(crate) async fn protect_from_pruning(tracked: &PrunableObject, names: &ClusterNames, context: &Context) {
     let params = PatchParams::apply(FIELD_MANAGER);
-    let patch = Patch::Merge(untrack_patch(tracked));
+    let patch = Patch::Merge(protection_patch(tracked));
     let written = match tracked {
-        Tracked::Secret(name) => {
-            let api = context.api::<Secret>(&names.namespace);
+        PrunableObject::Secret(name) => {
+            let api = context.namespaced_api::<Secret>(&names.namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
-        Tracked::Claim(name) => {
-            let api = context.api::<PersistentVolumeClaim>(&names.namespace);
+        PrunableObject::Claim(name) => {
+            let api = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
     };

@@ -11,67 +11,67 @@ use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus, RefusedReview, Review};
 use confman_translate as translate;
 use confman_translate::mac::{signed_digest, status_digests};
-use confman_translate::pending::{accepted, shown};
+use confman_translate::pending::{accepted_approvals, to_status};
 use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::identity;
-use super::members::is_available;
+use super::members::has_quorum;
 use super::model::Observed;
-use crate::controllers::governance::{advised, how_to_agree, how_to_stamp_again, relay_reviews};
+use crate::controllers::governance::{approve_command, relay_reviews, restamp_hint, with_restamp_hint};
 use crate::error::{Error, with_causes};
-use crate::node_client::verdict::{Verdict, verdict};
-use crate::runtime::conditions::Wanted;
-use crate::runtime::context::{Context, Happened};
-use crate::runtime::signing::Signing;
+use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::context::{Context, EventSpec};
+use crate::runtime::signing::StampSigner;
 
 /// Type of the condition while others have to agree.
-pub(super) const PENDING: &str = "GovernancePending";
+pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
 /// Type of the condition where the cluster is governed by other words than those of the object.
-pub(super) const DIFFERS: &str = "GovernanceDiffers";
+pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
 
 /// Reason why the nodes do not count a stamp that is not the last word.
-const STALE: &str = "StaleGovernanceStamp";
+const STALE_STAMP: &str = "StaleGovernanceStamp";
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]
 enum Plan {
     /// What the spec says is in force.
-    Nothing,
+    NoChange,
     /// It is not, and nobody has asked for it since: the names of the fields that differ.
-    Differ(String),
+    Drifted(String),
     /// It needs a cluster version that the nodes do not have yet.
-    TooNew(Rejection),
+    NeedsNewerVersion(Rejection),
     /// Somebody has asked for it.
-    Ask(Box<GovernCluster>),
+    Submit(Box<GovernCluster>),
 }
 
 /// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Governed {
-    standing: ClusterGovernanceStatus,
+pub(super) struct GovernanceResult {
+    live: ClusterGovernanceStatus,
     refused_reviews: Vec<RefusedReview>,
     /// Who has agreed to what waited, as the nodes have verified.
-    agreed: BTreeSet<Principal>,
+    approvers: BTreeSet<Principal>,
     /// Why what the spec asks for does not count: reason and message.
-    pub(super) refused: Option<(String, String)>,
+    pub(super) rejection: Option<(String, String)>,
     /// Fields that differ though nobody has asked for them.
-    differ: Option<String>,
+    drifted_fields: Option<String>,
     /// Why a stamp waits for its signature: reason and message.
-    unsigned: Option<(&'static str, String)>,
+    signing_failure: Option<(&'static str, String)>,
 }
 
 /// Asks for what the spec says, if it is stamped and not in force, and relays reviews; none where the cluster could not be asked.
-pub(super) async fn govern(observed: &Observed, context: &Context) -> Option<Governed> {
-    let is_gone = observed.cluster.metadata.deletion_timestamp.is_some();
-    let can_be_asked = observed.is_bootstrapped() && is_available(&observed.answers) && !is_gone;
+pub(super) async fn reconcile_governance(observed: &Observed, context: &Context) -> Option<GovernanceResult> {
+    let is_deleting = observed.cluster.metadata.deletion_timestamp.is_some();
+    let is_reachable = observed.is_bootstrapped() && has_quorum(&observed.node_statuses) && !is_deleting;
     // Without the guards nobody knows whose words they are.
-    if !can_be_asked || context.guards.wrong().is_some() {
+    if !is_reachable || context.guards.violation().is_some() {
         return None;
     }
-    let courier = context.couriers.get(&observed.cluster).await.ok()?;
-    match govern_by(&observed.cluster, &courier, context).await {
-        Ok(governed) => Some(governed),
+    let client = context.couriers.get(&observed.cluster).await.ok()?;
+    match reconcile_with_client(&observed.cluster, &client, context).await {
+        Ok(result) => Some(result),
         Err(error) => {
             let (cluster, error) = (observed.cluster.name_any(), with_causes(&error));
             tracing::warn!(cluster, error, "retrying cluster governance");
@@ -80,222 +80,238 @@ pub(super) async fn govern(observed: &Observed, context: &Context) -> Option<Gov
     }
 }
 
-async fn govern_by(cluster: &ConfmanCluster, courier: &OperatorClient, context: &Context) -> Result<Governed, Error> {
-    let mut governed = Governed {
-        standing: standing(courier).await?,
+async fn reconcile_with_client(
+    cluster: &ConfmanCluster,
+    client: &OperatorClient,
+    context: &Context,
+) -> Result<GovernanceResult, Error> {
+    let mut result = GovernanceResult {
+        live: read_live_governance(client).await?,
         refused_reviews: Vec::new(),
-        agreed: BTreeSet::new(),
-        refused: None,
-        differ: None,
-        unsigned: None,
+        approvers: BTreeSet::new(),
+        rejection: None,
+        drifted_fields: None,
+        signing_failure: None,
     };
-    match relay(cluster, courier, context, &mut governed).await {
-        Err(Error::Unsigned { reason, message }) => governed.unsigned = Some((reason, message)),
+    match relay_spec_and_reviews(cluster, client, context, &mut result).await {
+        Err(Error::Unsigned { reason, message }) => result.signing_failure = Some((reason, message)),
         relayed => relayed?,
     }
-    Ok(governed)
+    Ok(result)
 }
 
-async fn standing(courier: &OperatorClient) -> Result<ClusterGovernanceStatus, Error> {
-    let standing = courier.governance_status().await;
-    standing.map_err(Error::node("read the cluster's governance"))
+async fn read_live_governance(client: &OperatorClient) -> Result<ClusterGovernanceStatus, Error> {
+    let live = client.governance_status().await;
+    live.map_err(Error::node("read the cluster's governance"))
 }
 
 /// Sends the spec and the reviews, and notes in `governed` what came of them.
-async fn relay(
+async fn relay_spec_and_reviews(
     cluster: &ConfmanCluster,
-    courier: &OperatorClient,
+    client: &OperatorClient,
     context: &Context,
-    governed: &mut Governed,
+    result: &mut GovernanceResult,
 ) -> Result<(), Error> {
-    let (uid, answers) = (cluster.uid().unwrap_or_default(), &context.answers);
-    let signing = Signing::of(cluster, courier, context);
-    match plan(cluster, &governed.standing) {
-        Plan::Nothing => {}
-        Plan::Differ(fields) => governed.differ = Some(fields),
-        Plan::TooNew(rejection) => governed.refused = Some(("NewerClusterVersion".to_owned(), rejection.to_string())),
-        Plan::Ask(mut command) => {
-            let question = Digest::of_canonical(&json!([command, governed.standing]));
-            let known = answers.of(&uid).to(question).cloned();
-            let answer = if let Some(same) = known {
-                same
+    let (uid, cache) = (cluster.uid().unwrap_or_default(), &context.answers);
+    let signer = StampSigner::new(cluster, client, context);
+    match plan(cluster, &result.live) {
+        Plan::NoChange => {}
+        Plan::Drifted(fields) => result.drifted_fields = Some(fields),
+        Plan::NeedsNewerVersion(rejection) => {
+            result.rejection = Some(("NewerClusterVersion".to_owned(), rejection.to_string()))
+        }
+        Plan::Submit(mut command) => {
+            let cache_key = Digest::of_canonical(&json!([command, result.live]));
+            let cached = cache.for_object(&uid).get(cache_key).cloned();
+            let response = if let Some(cached_result) = cached {
+                cached_result
             } else {
-                let mut answer = signing.sign(&mut command.stamp).await?;
-                if answer == Verdict::Accepted(()) {
-                    answer = verdict(courier.set_governance(&command).await, "govern the cluster")?.map(drop);
+                let mut response = signer.sign(&mut command.stamp).await?;
+                if response == CommandResult::Accepted(()) {
+                    response =
+                        classify_response(client.set_governance(&command).await, "govern the cluster")?.map(drop);
                 }
-                answers.remember(&uid, question, answer.clone());
-                governed.standing = standing(courier).await?;
-                answer
+                cache.insert(&uid, cache_key, response.clone());
+                result.live = read_live_governance(client).await?;
+                response
             };
-            if let Verdict::Refused(reason, message) = answer {
-                let message = advised(cluster, &reason, &message);
-                governed.refuse(&command, reason, message);
+            if let CommandResult::Refused(reason, message) = response {
+                let message = with_restamp_hint(cluster, &reason, &message);
+                result.record_rejection(&command, reason, message);
             }
         }
     }
-    if let Some(pending) = &governed.standing.pending {
-        let relayed = relay_reviews(
-            (&uid, None),
-            reviews(cluster),
-            pending,
-            (courier, answers),
-            Some(&signing),
-        );
-        governed.refused_reviews = relayed.await?;
-        governed.agreed = agreed(pending, reviews(cluster), &governed.refused_reviews);
-        governed.standing = standing(courier).await?;
+    if let Some(pending) = &result.live.pending {
+        let relayed = relay_reviews((&uid, None), reviews(cluster), pending, (client, cache), Some(&signer));
+        result.refused_reviews = relayed.await?;
+        result.approvers = collect_approvers(pending, reviews(cluster), &result.refused_reviews);
+        result.live = read_live_governance(client).await?;
     }
     Ok(())
 }
 
 /// Who agrees to what is `pending`, after the nodes were given all `reviews` and have refused some.
-fn agreed(pending: &PendingGovernance, reviews: &[Review], refused: &[RefusedReview]) -> BTreeSet<Principal> {
-    let given = accepted(pending, reviews, refused);
-    let given = given.map(|review| Principal::from_kubernetes_username(&review.reviewer));
-    pending.approved_by.iter().cloned().chain(given).collect()
+fn collect_approvers(
+    pending: &PendingGovernance,
+    reviews: &[Review],
+    rejected: &[RefusedReview],
+) -> BTreeSet<Principal> {
+    let approvals = accepted_approvals(pending, reviews, rejected);
+    let approvals = approvals.map(|review| Principal::from_kubernetes_username(&review.reviewer));
+    pending.approved_by.iter().cloned().chain(approvals).collect()
 }
 
 fn reviews(cluster: &ConfmanCluster) -> &[Review] {
     cluster.status.as_ref().map_or(&[][..], |status| &status.reviews)
 }
 
-fn plan(cluster: &ConfmanCluster, standing: &ClusterGovernanceStatus) -> Plan {
+fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     // A spec that cannot be understood stalls the cluster as a whole.
     let Ok(governance) = translate::cluster_governance(&cluster.spec) else {
-        return Plan::Nothing;
+        return Plan::NoChange;
     };
-    let (needed, version) = (governance.identity.cluster_version(), standing.cluster_version);
+    let (needed, version) = (governance.identity.cluster_version(), live.cluster_version);
     if needed > version {
-        return Plan::TooNew(Rejection::NewerClusterVersion { needed, version });
+        return Plan::NeedsNewerVersion(Rejection::NewerClusterVersion { needed, version });
     }
-    if differences(&governance, &standing.governance).is_empty() && standing.pending.is_none() {
-        return Plan::Nothing;
+    if differing_fields(&governance, &live.governance).is_empty() && live.pending.is_none() {
+        return Plan::NoChange;
     }
-    match stamp_of(cluster).filter(|stamp| Some(signed_digest(stamp)) != standing.governance_stamp) {
-        Some(stamp) => Plan::Ask(Box::new(GovernCluster { governance, stamp })),
-        None => Plan::Differ(differences(&governance, &standing.governance)),
+    match stored_stamp(cluster).filter(|stamp| Some(signed_digest(stamp)) != live.governance_stamp) {
+        Some(stamp) => Plan::Submit(Box::new(GovernCluster { governance, stamp })),
+        None => Plan::Drifted(differing_fields(&governance, &live.governance)),
     }
 }
 
 /// What is in force, where the spec says something else.
-fn differences(wanted: &ClusterGovernance, in_force: &ClusterGovernance) -> String {
-    let admins: Vec<_> = in_force.root_admins.iter().map(ToString::to_string).collect();
+fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
+    let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
     let fields = [
-        (wanted.root_admins != in_force.root_admins, admins),
+        (desired.root_admins != live.root_admins, admins),
         (
-            wanted.identity.replacing(&in_force.identity) != in_force.identity,
+            desired.identity.replacing(&live.identity) != live.identity,
             "identity".to_owned(),
         ),
-        (wanted.delegations != in_force.delegations, "delegations".to_owned()),
+        (desired.delegations != live.delegations, "delegations".to_owned()),
     ];
     let fields = fields.into_iter().filter(|(differs, _)| *differs);
     fields.map(|(_, field)| field).collect::<Vec<_>>().join(", ")
 }
 
-impl Governed {
+impl GovernanceResult {
     /// Keeps why the nodes refuse `command`.
-    fn refuse(&mut self, command: &GovernCluster, reason: String, message: String) {
+    fn record_rejection(&mut self, command: &GovernCluster, reason: String, message: String) {
         // Words that follow the stamp in force are old only because others have spoken since.
-        let others_spoke = reason == STALE && command.stamp.statement.previous == self.standing.governance_stamp;
-        if others_spoke {
-            self.differ = Some(differences(&command.governance, &self.standing.governance));
+        let changed_elsewhere = reason == STALE_STAMP && command.stamp.statement.previous == self.live.governance_stamp;
+        if changed_elsewhere {
+            self.drifted_fields = Some(differing_fields(&command.governance, &self.live.governance));
         } else {
-            self.refused = Some((reason, message));
+            self.rejection = Some((reason, message));
         }
     }
 
     /// Writes it into `status`.
-    pub(super) fn show(&self, cluster: &ConfmanCluster, status: &mut ConfmanClusterStatus) {
-        let pending = self.standing.pending.as_ref();
-        let relayed = if self.unsigned.is_none() {
+    pub(super) fn apply_to_status(&self, cluster: &ConfmanCluster, status: &mut ConfmanClusterStatus) {
+        let pending = self.live.pending.as_ref();
+        let relayed = if self.signing_failure.is_none() {
             status.reviews.as_slice()
         } else {
             &[]
         };
-        status.governance = pending.map(|pending| shown(pending, relayed, &self.refused_reviews));
+        status.governance = pending.map(|pending| to_status(pending, relayed, &self.refused_reviews));
         (status.governance_stamp, status.signed_governance_stamp) =
-            status_digests(cluster.annotations(), self.standing.governance_stamp);
-        status.cluster_version = Some(self.standing.cluster_version.into());
-        if self.unsigned.is_none() {
+            status_digests(cluster.annotations(), self.live.governance_stamp);
+        status.cluster_version = Some(self.live.cluster_version.into());
+        if self.signing_failure.is_none() {
             status.refused_reviews.clone_from(&self.refused_reviews);
         }
     }
 
     /// What the status of `cluster` does not say yet: who asks for looser governance, and whose words have come into force.
-    pub(super) fn news(&self, cluster: &ConfmanCluster) -> Vec<Happened> {
+    pub(super) fn new_events(&self, cluster: &ConfmanCluster) -> Vec<EventSpec> {
         let old = cluster.status.clone().unwrap_or_default();
-        let known = old.governance.map(|before| before.digest);
-        let asked = self.standing.pending.as_ref();
-        let asked = asked
-            .filter(|asked| known != Some(asked.digest.to_string()))
-            .map(|asked| {
-                let (who, request) = (&asked.requested_by, &asked.request_id);
-                Happened {
+        let reported_digest = old.governance.map(|before| before.digest);
+        let pending = self.live.pending.as_ref();
+        let pending = pending
+            .filter(|pending| reported_digest != Some(pending.digest.to_string()))
+            .map(|pending| {
+                let (requester, request) = (&pending.requested_by, &pending.request_id);
+                EventSpec {
                     is_warning: false,
-                    reason: PENDING.to_owned(),
-                    action: format!("Ask for {request} as {who}"),
+                    reason: GOVERNANCE_PENDING.to_owned(),
+                    action: format!("Ask for {request} as {requester}"),
                     note: format!(
-                        "{who} requests looser governance, publish request {request}: {}",
-                        asked.loosens
+                        "{requester} requests looser governance, publish request {request}: {}",
+                        pending.loosens
                     ),
                 }
             });
-        let in_force = self.standing.governance_stamp;
-        let is_new = in_force.map(|digest| digest.to_string()) != old.signed_governance_stamp.or(old.governance_stamp);
-        let stamp = stamp_of(cluster).filter(|stamp| is_new && in_force == Some(signed_digest(stamp)));
-        let governed = stamp.map(|stamp| {
+        let active_stamp = self.live.governance_stamp;
+        let is_new =
+            active_stamp.map(|digest| digest.to_string()) != old.signed_governance_stamp.or(old.governance_stamp);
+        let stamp = stored_stamp(cluster).filter(|stamp| is_new && active_stamp == Some(signed_digest(stamp)));
+        let applied = stamp.map(|stamp| {
             let author = Principal::from_kubernetes_username(&stamp.statement.user.username);
-            let agreed: Vec<_> = self.agreed.iter().map(ToString::to_string).collect();
-            let agreed = if agreed.is_empty() {
+            let approvers: Vec<_> = self.approvers.iter().map(ToString::to_string).collect();
+            let approvers = if approvers.is_empty() {
                 String::new()
             } else {
-                format!("; approved by {}", agreed.join(", "))
+                format!("; approved by {}", approvers.join(", "))
             };
-            Happened {
+            EventSpec {
                 is_warning: false,
                 reason: "Governed".to_owned(),
                 action: format!("Govern as {author} at {}", stamp.statement.time),
-                note: format!("{author} changed the cluster's governance{agreed}"),
+                note: format!("{author} changed the cluster's governance{approvers}"),
             }
         });
-        asked.into_iter().chain(governed).collect()
+        pending.into_iter().chain(applied).collect()
     }
 
     /// Its conditions.
-    pub(super) fn conditions(&self, cluster: &ConfmanCluster) -> impl Iterator<Item = Wanted> {
-        let rules = identity::condition(cluster, &self.standing);
-        self.condition(cluster).into_iter().chain([rules])
+    pub(super) fn conditions(&self, cluster: &ConfmanCluster) -> impl Iterator<Item = ConditionSpec> {
+        let rules = identity::condition(cluster, &self.live);
+        self.pending_or_differs_condition(cluster).into_iter().chain([rules])
     }
 
     /// What somebody should know about it.
-    fn condition(&self, cluster: &ConfmanCluster) -> Option<Wanted> {
-        if let Some((reason, message)) = &self.unsigned {
-            return Some(Wanted::new(PENDING, "True", reason, message.clone()));
+    fn pending_or_differs_condition(&self, cluster: &ConfmanCluster) -> Option<ConditionSpec> {
+        if let Some((reason, message)) = &self.signing_failure {
+            return Some(ConditionSpec::new(GOVERNANCE_PENDING, "True", reason, message.clone()));
         }
-        if let Some(pending) = &self.standing.pending {
+        if let Some(pending) = &self.live.pending {
             let message = format!(
                 "{}: another admin of / must approve publish request {}, digest {}: {}; until then the current settings apply",
                 pending.loosens,
                 pending.request_id,
                 pending.digest,
-                how_to_agree(cluster)
+                approve_command(cluster)
             );
-            return Some(Wanted::new(PENDING, "True", "WaitingForReviews", message));
+            return Some(ConditionSpec::new(
+                GOVERNANCE_PENDING,
+                "True",
+                "WaitingForReviews",
+                message,
+            ));
         }
-        let fields = self.differ.as_deref().filter(|fields| !fields.is_empty())?;
+        let fields = self.drifted_fields.as_deref().filter(|fields| !fields.is_empty())?;
         let message = format!(
             "the cluster's governance differs from the spec: {fields}. It was changed elsewhere, or restored. Copy \
              the live settings into the spec, or resubmit the spec. {}",
-            how_to_stamp_again(cluster)
+            restamp_hint(cluster)
         );
-        Some(Wanted::new(DIFFERS, "True", "ChangedElsewhere", message))
+        Some(ConditionSpec::new(
+            GOVERNANCE_DIFFERS,
+            "True",
+            "ChangedElsewhere",
+            message,
+        ))
     }
 }
 
 /// The stamp of whoever has written what governs the cluster.
-fn stamp_of(cluster: &ConfmanCluster) -> Option<Signed<GovernanceStatement>> {
+fn stored_stamp(cluster: &ConfmanCluster) -> Option<Signed<GovernanceStatement>> {
     translate::mac::governance_stamp(cluster.annotations())
 }
 
@@ -308,7 +324,7 @@ mod tests {
 
     use super::*;
 
-    fn admins(names: &[&str]) -> ClusterGovernance {
+    fn governance_with_admins(names: &[&str]) -> ClusterGovernance {
         ClusterGovernance {
             root_admins: names.iter().map(|name| Principal::user(name)).collect::<BTreeSet<_>>(),
             identity: Identity::default(),
@@ -316,7 +332,7 @@ mod tests {
         }
     }
 
-    fn first_words(governance: ClusterGovernance) -> GovernCluster {
+    fn first_govern_command(governance: ClusterGovernance) -> GovernCluster {
         let statement = GovernanceStatement {
             cluster_id: ClusterId::parse("c1").expect("an id"),
             kubernetes_namespace: "config".to_owned(),
@@ -339,25 +355,25 @@ mod tests {
         GovernCluster { governance, stamp }
     }
 
-    fn governed(in_force: Option<Digest>) -> Governed {
-        Governed {
-            standing: ClusterGovernanceStatus {
-                governance: admins(&["ann"]),
-                governance_stamp: in_force,
+    fn result_with_stamp(active_stamp: Option<Digest>) -> GovernanceResult {
+        GovernanceResult {
+            live: ClusterGovernanceStatus {
+                governance: governance_with_admins(&["ann"]),
+                governance_stamp: active_stamp,
                 pending: None,
                 cluster_version: 2,
             },
             refused_reviews: Vec::new(),
-            agreed: BTreeSet::new(),
-            refused: None,
-            differ: None,
-            unsigned: None,
+            approvers: BTreeSet::new(),
+            rejection: None,
+            drifted_fields: None,
+            signing_failure: None,
         }
     }
 
     #[test]
-    fn who_governs_is_told_once_and_only_whom_the_nodes_have_verified() {
-        let stamp = first_words(admins(&["ann", "amy"])).stamp;
+    fn governance_events_fire_once_and_name_verified_approvers() {
+        let stamp = first_govern_command(governance_with_admins(&["ann", "amy"])).stamp;
         let digest = stamp_digest(&stamp);
         let cluster = |status: serde_json::Value| {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo",
@@ -365,20 +381,20 @@ mod tests {
                 "status": status});
             serde_json::from_value::<ConfmanCluster>(object).expect("a cluster")
         };
-        let told = |governed: &Governed, status| {
-            let news = governed.news(&cluster(status));
-            news.into_iter().map(|happened| happened.note).collect::<Vec<_>>()
+        let notes = |governed: &GovernanceResult, status| {
+            let events = governed.new_events(&cluster(status));
+            events.into_iter().map(|event| event.note).collect::<Vec<_>>()
         };
         let pending = json!({"requestId": "pr-7", "digest": digest, "requestedBy": "user:ann", "loosens": "more", "approvedBy": []});
         let pending: PendingGovernance = serde_json::from_value(pending).expect("something pending");
-        let mut waits = governed(None);
-        waits.standing.pending = Some(pending.clone());
-        let asked = "user:ann requests looser governance, publish request pr-7: more";
-        assert_eq!(told(&waits, json!({})), [asked]);
+        let mut awaiting_review = result_with_stamp(None);
+        awaiting_review.live.pending = Some(pending.clone());
+        let submitted = "user:ann requests looser governance, publish request pr-7: more";
+        assert_eq!(notes(&awaiting_review, json!({})), [submitted]);
         assert_eq!(
-            told(
-                &waits,
-                json!({"governance": confman_translate::pending::shown(&pending, &[], &[])})
+            notes(
+                &awaiting_review,
+                json!({"governance": confman_translate::pending::to_status(&pending, &[], &[])})
             ),
             [""; 0]
         );
@@ -386,29 +402,36 @@ mod tests {
         let review = |reviewer: &str| json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": digest});
         let reviews = json!([review("bob"), review("mallory")]);
         let reviews: Vec<Review> = serde_json::from_value(reviews).expect("reviews");
-        let refused = crate::node_client::answers::refused(&reviews[1], "InvalidStamp", "forged");
-        let mut counted = governed(Some(digest));
-        counted.agreed = agreed(&pending, &reviews, &[refused]);
+        let refused = crate::node_client::result_cache::to_refused_review(&reviews[1], "InvalidStamp", "forged");
+        let mut approved = result_with_stamp(Some(digest));
+        approved.approvers = collect_approvers(&pending, &reviews, &[refused]);
         assert_eq!(
-            told(&counted, json!({})),
+            notes(&approved, json!({})),
             ["user:ann changed the cluster's governance; approved by user:bob"]
         );
-        assert_eq!(told(&counted, json!({"governanceStamp": digest})), [""; 0]);
-        assert_eq!(told(&governed(Some(Digest::of(b"others"))), json!({})), [""; 0]);
+        assert_eq!(notes(&approved, json!({"governanceStamp": digest})), [""; 0]);
+        assert_eq!(
+            notes(&result_with_stamp(Some(Digest::of(b"others"))), json!({})),
+            [""; 0]
+        );
     }
 
     #[test]
-    fn what_others_have_changed_since_is_a_difference_and_words_of_the_past_are_refused() {
+    fn stale_stamp_is_drift_or_rejection_by_predecessor() {
         let differs = "rootAdmins (user:ann in force)";
-        let refused = (STALE.to_owned(), "why".to_owned());
-        for (in_force, differ, told) in [
+        let refused = (STALE_STAMP.to_owned(), "why".to_owned());
+        for (active_stamp, drift, rejection) in [
             (None, Some(differs.to_owned()), None),
             (Some(Digest::of(b"later")), None, Some(refused.clone())),
         ] {
-            let mut governed = governed(in_force);
+            let mut governed = result_with_stamp(active_stamp);
             let (reason, message) = refused.clone();
-            governed.refuse(&first_words(admins(&["ann", "amy"])), reason, message);
-            assert_eq!((governed.differ, governed.refused), (differ, told));
+            governed.record_rejection(
+                &first_govern_command(governance_with_admins(&["ann", "amy"])),
+                reason,
+                message,
+            );
+            assert_eq!((governed.drifted_fields, governed.rejection), (drift, rejection));
         }
     }
 }

@@ -5,15 +5,15 @@ use confman_crds::ConfmanCluster;
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
 
-use crate::runtime::conditions::Wanted;
+use crate::runtime::conditions::ConditionSpec;
 
 /// Type of the condition.
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 
 /// The condition for the rules in force.
-pub(super) fn condition(cluster: &ConfmanCluster, standing: &ClusterGovernanceStatus) -> Wanted {
-    let Some(preset) = standing.governance.identity.preset else {
-        let first = if standing.cluster_version < 2 {
+pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
+    let Some(preset) = live.governance.identity.preset else {
+        let first = if live.cluster_version < 2 {
             "upgrade the nodes, wait until status.clusterVersion is 2, then "
         } else {
             ""
@@ -22,13 +22,13 @@ pub(super) fn condition(cluster: &ConfmanCluster, standing: &ClusterGovernanceSt
             "AWS role sessions, cloud service accounts and shared admin credentials count as people, so one person or two \
              pipelines can publish alone. To fix this, {first}choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
              second root admin approve it: {}",
-            set_preset(cluster, "PRESET")
+            set_preset_command(cluster, "PRESET")
         );
-        return Wanted::new(IDENTITY_RULES, "False", "LegacyRules", message);
+        return ConditionSpec::new(IDENTITY_RULES, "False", "LegacyRules", message);
     };
-    match admins_warning(&standing.governance) {
-        Some(warning) => Wanted::new(IDENTITY_RULES, "False", "TooFewAdmins", warning),
-        None => Wanted::new(
+    match admins_warning(&live.governance) {
+        Some(warning) => ConditionSpec::new(IDENTITY_RULES, "False", "TooFewAdmins", warning),
+        None => ConditionSpec::new(
             IDENTITY_RULES,
             "True",
             "Enforced",
@@ -38,18 +38,18 @@ pub(super) fn condition(cluster: &ConfmanCluster, standing: &ClusterGovernanceSt
 }
 
 /// Why a new cluster on EKS is not bootstrapped yet, if it has no preset. Under the default one, nobody there could approve a fix.
-pub(super) fn missing_preset(cluster: &ConfmanCluster) -> Option<String> {
+pub(super) fn missing_preset_message(cluster: &ConfmanCluster) -> Option<String> {
     let preset = cluster.spec.identity.as_ref().and_then(|identity| identity.preset);
     preset.is_none().then(|| {
         format!(
             "on EKS, spec.identity.preset must be set before the cluster is bootstrapped: EKS for IAM logins, or Generic if people \
              log in with OIDC. Check spec.rootAdmins against docs/security/platforms.md, then run: {}",
-            set_preset(cluster, "EKS")
+            set_preset_command(cluster, "EKS")
         )
     })
 }
 
-fn set_preset(cluster: &ConfmanCluster, preset: &str) -> String {
+fn set_preset_command(cluster: &ConfmanCluster, preset: &str) -> String {
     let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
     let patch = serde_json::json!({"spec": {"identity": {"preset": preset}}});
     format!("kubectl -n {namespace} patch confmancluster {name} --type merge -p '{patch}'")

@@ -14,26 +14,26 @@ pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, defau
     let mut resolved = cluster.clone();
     if resolved.spec.image.is_empty() {
         // The status comes first: a mutating webhook may have rewritten the registry in the pod template.
-        let image = recorded(cluster).or_else(|| deployed(cluster, set?));
+        let image = recorded_image(cluster).or_else(|| deployed_image(cluster, set?));
         resolved.spec.image = image.unwrap_or_else(|| default.to_owned());
     }
     resolved
 }
 
 /// Value of `status.image` for a `resolved` cluster. It changes only once the StatefulSet has the new image.
-pub(super) fn in_use(resolved: &ConfmanCluster, set: Option<&StatefulSet>) -> Option<String> {
-    if set.is_some_and(|set| settings::are_applied(&resolved.spec, set)) {
+pub(super) fn status_image(resolved: &ConfmanCluster, set: Option<&StatefulSet>) -> Option<String> {
+    if set.is_some_and(|set| settings::template_matches_spec(&resolved.spec, set)) {
         return Some(resolved.spec.image.clone());
     }
-    recorded(resolved)
+    recorded_image(resolved)
 }
 
-fn recorded(cluster: &ConfmanCluster) -> Option<String> {
+fn recorded_image(cluster: &ConfmanCluster) -> Option<String> {
     cluster.status.as_ref()?.image.clone()
 }
 
 /// Image in the pod template, if the StatefulSet belongs to `cluster`.
-fn deployed(cluster: &ConfmanCluster, set: &StatefulSet) -> Option<String> {
+fn deployed_image(cluster: &ConfmanCluster, set: &StatefulSet) -> Option<String> {
     let uid = cluster.uid()?;
     set.owner_references().iter().find(|owner| owner.uid == uid)?;
     let pod = set.spec.as_ref()?.template.spec.as_ref()?;
@@ -61,12 +61,12 @@ mod tests {
         let owner =
             json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "name": "demo", "uid": owner});
         let set = json!({"metadata": {"ownerReferences": [owner]}, "spec": {"selector": {}, "template": {
-            "metadata": {"annotations": {settings::SETTINGS: digest}}, "spec": {"containers": [{"name": "node", "image": image}]}}}});
+            "metadata": {"annotations": {settings::SETTINGS_ANNOTATION: digest}}, "spec": {"containers": [{"name": "node", "image": image}]}}}});
         serde_json::from_value(set).expect("a StatefulSet")
     }
 
     #[test]
-    fn the_default_applies_only_to_a_cluster_that_has_no_image_yet() {
+    fn default_image_applies_only_to_new_clusters() {
         let (own, foreign) = (stateful_set("deployed", "own"), stateful_set("foreign", "other"));
         for (case, spec, status, set, expected) in [
             ("new", None, None, None, "default"),
@@ -82,21 +82,21 @@ mod tests {
     }
 
     #[test]
-    fn an_operator_upgrade_or_an_omitted_image_outdates_no_pod() {
+    fn operator_upgrade_keeps_image_and_settings_digest() {
         let (set, explicit) = (stateful_set("node:1", "own"), cluster(Some("node:1"), None));
         let created = resolve(&cluster(None, None), None, "node:1");
-        let status = in_use(&created, Some(&set));
+        let status = status_image(&created, Some(&set));
         assert_eq!(status.as_deref(), Some("node:1"));
         let upgraded = resolve(&cluster(None, status.as_deref()), Some(&set), "node:2");
         assert_eq!(settings::digest(&upgraded.spec), settings::digest(&explicit.spec));
     }
 
     #[test]
-    fn the_status_follows_the_spec_once_it_is_applied() {
+    fn status_image_changes_once_spec_is_applied() {
         let changed = cluster(Some("node:2"), Some("node:1"));
-        let status = |image| in_use(&changed, Some(&stateful_set(image, "own")));
+        let status = |image| status_image(&changed, Some(&stateful_set(image, "own")));
         assert_eq!(status("node:1").as_deref(), Some("node:1"));
         assert_eq!(status("node:2").as_deref(), Some("node:2"));
-        assert_eq!(in_use(&changed, None).as_deref(), Some("node:1"));
+        assert_eq!(status_image(&changed, None).as_deref(), Some("node:1"));
     }
 }

@@ -5,74 +5,74 @@ use confman_api::internal::{MemberRole, MemberStatus, NodeStatus};
 use super::model::Observed;
 
 /// A member that lacks at most this many entries has caught up; under load it never lacks none.
-const CAUGHT_UP: u64 = 1000;
+const MAX_REPLICATION_LAG: u64 = 1000;
 
 /// The members as a leader sees them that most of them follow. Nothing is changed without one.
-pub(crate) struct Members<'a> {
+pub(crate) struct Membership<'a> {
     leader: &'a NodeStatus,
     observed: &'a Observed,
 }
 
-impl<'a> Members<'a> {
+impl<'a> Membership<'a> {
     /// None while no majority of the voters follows a leader that answers.
-    pub(crate) fn of(observed: &'a Observed) -> Option<Self> {
-        let answers = observed.answers.iter().flatten();
-        let leads = answers.filter(|status| status.role == MemberRole::Leader);
-        let leader = leads.max_by_key(|status| status.term)?;
-        follow(&observed.answers, leader, &leader.node_id).then_some(Self { leader, observed })
+    pub(crate) fn from_observed(observed: &'a Observed) -> Option<Self> {
+        let statuses = observed.node_statuses.iter().flatten();
+        let leaders = statuses.filter(|status| status.role == MemberRole::Leader);
+        let leader = leaders.max_by_key(|status| status.term)?;
+        quorum_follows(&observed.node_statuses, leader, &leader.node_id).then_some(Self { leader, observed })
     }
 
     /// The member in the pod `ordinal`.
-    pub(crate) fn at(&self, ordinal: usize) -> Option<&'a MemberStatus> {
+    pub(crate) fn member_at(&self, ordinal: usize) -> Option<&'a MemberStatus> {
         let address = &self.observed.nodes.get(ordinal)?.peer_address;
         self.leader.members.iter().find(|member| member.address == *address)
     }
 
     /// Whether the pod `ordinal` holds a voter.
-    pub(crate) fn votes(&self, ordinal: usize) -> bool {
-        self.at(ordinal)
+    pub(crate) fn is_voter(&self, ordinal: usize) -> bool {
+        self.member_at(ordinal)
             .is_some_and(|member| member.role != MemberRole::Learner)
     }
 
     /// Whether the leader is in the pod `ordinal`.
-    pub(crate) fn leads(&self, ordinal: usize) -> bool {
-        self.at(ordinal)
+    pub(crate) fn is_leader(&self, ordinal: usize) -> bool {
+        self.member_at(ordinal)
             .is_some_and(|member| member.node_id == self.leader.node_id)
     }
 
     /// Whether the node in the pod `ordinal` follows the leader and has what it has.
-    pub(crate) fn is_well(&self, ordinal: usize) -> bool {
-        let answer = self.observed.answers.get(ordinal).and_then(Option::as_ref);
-        let (Some(member), Some(answer)) = (self.at(ordinal), answer) else {
+    pub(crate) fn is_healthy(&self, ordinal: usize) -> bool {
+        let status = self.observed.node_statuses.get(ordinal).and_then(Option::as_ref);
+        let (Some(member), Some(status)) = (self.member_at(ordinal), status) else {
             return false;
         };
-        let follows = answer.node_id == member.node_id && answer.leader.as_ref() == Some(&self.leader.node_id);
-        let lacks = self
+        let follows = status.node_id == member.node_id && status.leader.as_ref() == Some(&self.leader.node_id);
+        let lag = self
             .leader
             .last_log_index
             .saturating_sub(member.matched_index.unwrap_or(0));
-        follows && lacks <= CAUGHT_UP
+        follows && lag <= MAX_REPLICATION_LAG
     }
 
     /// Where the operator reaches the leader.
     pub(crate) fn leader_url(&self) -> Option<&'a str> {
-        let leads = |ordinal: &usize| self.leads(*ordinal);
-        let ordinal = (0..self.observed.nodes.len()).find(leads)?;
+        let is_leader = |ordinal: &usize| self.is_leader(*ordinal);
+        let ordinal = (0..self.observed.nodes.len()).find(is_leader)?;
         Some(&self.observed.nodes[ordinal].courier_url)
     }
 
     /// Whether nobody is on the way in or out.
-    pub(crate) fn is_settled(&self) -> bool {
-        let mut surplus = wanted(self.observed)..self.observed.nodes.len();
+    pub(crate) fn is_stable(&self) -> bool {
+        let mut surplus = desired_members(self.observed)..self.observed.nodes.len();
         // One or two voters can spare nobody, and three soon will.
-        let are_too_few = self.leader.members.len() < wanted(self.observed).min(3);
-        !are_too_few && self.learner().is_none() && surplus.all(|ordinal| self.at(ordinal).is_none())
+        let is_too_small = self.leader.members.len() < desired_members(self.observed).min(3);
+        !is_too_small && self.learner().is_none() && surplus.all(|ordinal| self.member_at(ordinal).is_none())
     }
 
     /// Whether one of them may lose its volume: at least three are wanted, and each votes, follows and has everything.
-    pub(crate) fn can_lose_one(&self) -> bool {
-        let wanted = wanted(self.observed);
-        wanted > 2 && (0..wanted).all(|ordinal| self.votes(ordinal) && self.is_well(ordinal))
+    pub(crate) fn can_lose_one_volume(&self) -> bool {
+        let desired = desired_members(self.observed);
+        desired > 2 && (0..desired).all(|ordinal| self.is_voter(ordinal) && self.is_healthy(ordinal))
     }
 
     pub(crate) fn learner(&self) -> Option<&'a MemberStatus> {
@@ -82,7 +82,7 @@ impl<'a> Members<'a> {
             .find(|member| member.role == MemberRole::Learner)
     }
 
-    pub(crate) fn voters(&self) -> usize {
+    pub(crate) fn voter_count(&self) -> usize {
         voters(self.leader).count()
     }
 }
@@ -93,53 +93,58 @@ pub(crate) fn voters(status: &NodeStatus) -> impl Iterator<Item = &MemberStatus>
 }
 
 /// Whether most of the voters that `best` names say that `leader` leads.
-fn follow(answers: &[Option<NodeStatus>], best: &NodeStatus, leader: &str) -> bool {
-    let says_so = |member: &&MemberStatus| {
-        let mut said = answers.iter().flatten();
-        said.any(|status| status.node_id == member.node_id && status.leader.as_deref() == Some(leader))
+fn quorum_follows(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &str) -> bool {
+    let follows_leader = |member: &&MemberStatus| {
+        let mut reports = statuses.iter().flatten();
+        reports.any(|status| status.node_id == member.node_id && status.leader.as_deref() == Some(leader))
     };
-    voters(best).filter(says_so).count() * 2 > voters(best).count()
+    voters(view).filter(follows_leader).count() * 2 > voters(view).count()
 }
 
 /// Whether a majority of the voters follows one leader, which need not answer the operator.
-pub(crate) fn is_available(answers: &[Option<NodeStatus>]) -> bool {
-    let Some(best) = best_informed(answers) else {
+pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
+    let Some(best) = most_current_status(statuses) else {
         return false;
     };
     best.leader
         .as_deref()
-        .is_some_and(|leader| follow(answers, best, leader))
+        .is_some_and(|leader| quorum_follows(statuses, best, leader))
 }
 
 /// The node that knows most about the others.
-pub(crate) fn best_informed(answers: &[Option<NodeStatus>]) -> Option<&NodeStatus> {
-    let known = |status: &&NodeStatus| {
-        let leads = status.role == MemberRole::Leader;
-        (status.term, leads, status.leader.is_some(), status.last_applied_index)
+pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&NodeStatus> {
+    let recency = |status: &&NodeStatus| {
+        let is_leader = status.role == MemberRole::Leader;
+        (
+            status.term,
+            is_leader,
+            status.leader.is_some(),
+            status.last_applied_index,
+        )
     };
     // What a removed member remembers says nothing.
     let is_member = |status: &&NodeStatus| status.members.iter().any(|member| member.node_id == status.node_id);
-    answers.iter().flatten().filter(is_member).max_by_key(known)
+    statuses.iter().flatten().filter(is_member).max_by_key(recency)
 }
 
-pub(crate) fn wanted(observed: &Observed) -> usize {
+pub(crate) fn desired_members(observed: &Observed) -> usize {
     let replicas = usize::try_from(observed.cluster.spec.replicas).unwrap_or(1);
     replicas.min(observed.nodes.len())
 }
 
 /// How many pods there have to be: as many as are wanted, and those whose nodes are still members.
-pub(crate) fn pods(observed: &Observed) -> i32 {
-    let wanted = wanted(observed);
+pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
+    let desired = desired_members(observed);
     if !observed.is_bootstrapped() && observed.recovery.is_none() {
         return observed.cluster.spec.replicas;
     }
-    let needed = match Members::of(observed) {
+    let needed = match Membership::from_observed(observed) {
         Some(members) => (0..observed.nodes.len())
             .rev()
-            .find(|ordinal| members.at(*ordinal).is_some())
-            .map_or(wanted, |last| wanted.max(last + 1)),
+            .find(|ordinal| members.member_at(*ordinal).is_some())
+            .map_or(desired, |last| desired.max(last + 1)),
         // Nobody knows who is a member: none goes.
-        None => wanted.max(observed.nodes.len()),
+        None => desired.max(observed.nodes.len()),
     };
     i32::try_from(needed).unwrap_or(observed.cluster.spec.replicas)
 }

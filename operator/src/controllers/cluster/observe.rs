@@ -1,7 +1,7 @@
 //! What is there: the Secrets, the StatefulSet, the stamp keys, and each node's own view of the cluster.
 
 mod certificate;
-mod lost;
+mod node_loss;
 mod obstacles;
 mod pods;
 mod secrets;
@@ -20,12 +20,14 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
 use super::image;
-use super::members::{self, is_available};
-use super::model::{CLUSTER_ID, Kept, Observed, Shown, Surroundings, TOKEN, replicas};
-use super::resources::{self, children, statefulset, tls, unowned};
+use super::members::{self, has_quorum};
+use super::model::{
+    CLUSTER_ID_ANNOTATION, Observed, ResourceInputs, SecretState, ServingCertificate, TOKEN_ENTRY, replicas,
+};
+use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
 use crate::error::{Error, with_causes};
-use crate::names::{self, Names};
-use crate::node_client::courier::{CA, NodeAddress, nodes_of};
+use crate::names::{self, ClusterNames};
+use crate::node_client::clients::{CA_ENTRY, NodeAddress, node_count};
 use crate::runtime::context::Context;
 use crate::runtime::service_accounts::TokenIssuer;
 use crate::uid_map::Forget as _;
@@ -36,156 +38,169 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Looks.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
-    let names = Names::of(cluster);
-    let secrets = context.api::<Secret>(&names.namespace);
+    let names = ClusterNames::for_cluster(cluster);
+    let secrets = context.namespaced_api::<Secret>(&names.namespace);
     let secret = async |name: String| {
         let found = secrets.get_opt(&name).await;
         found.map_err(Error::kubernetes("read a Secret of the cluster"))
     };
-    let (authority, nodes, courier, bootstrap) = (
+    let (authority, nodes, client_secret, bootstrap) = (
         secret(names.authority_secret()).await?,
         secret(names.nodes_secret()).await?,
-        secret(names.courier_secret()).await?,
+        secret(names.operator_client_secret()).await?,
         secret(names.bootstrap_secret()).await?,
     );
-    let (uid, first) = (cluster.uid().unwrap_or_default(), names::first_uid(cluster));
-    let signer = authority.as_ref();
-    let id = id(cluster, signer);
-    let stateful_set = stateful_set(&names, context).await?;
-    let count = nodes_of(cluster).max(stateful_set.as_ref().map_or(0, replicas));
+    let (uid, original_uid) = (cluster.uid().unwrap_or_default(), names::original_uid(cluster));
+    let ca_secret = authority.as_ref();
+    let id = resolve_cluster_id(cluster, ca_secret);
+    let stateful_set = get_stateful_set(&names, context).await?;
+    let count = node_count(cluster).max(stateful_set.as_ref().map_or(0, replicas));
     let addresses = context.couriers.addresses(cluster, count);
-    let leaves = |secret: Option<&Secret>, nodes, hosts| {
-        let wanted = resources::secrets::For {
+    let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
+        let subjects = resources::secrets::CertificateSubjects {
             cluster_id: &id,
             nodes,
             hosts,
         };
-        resources::secrets::with_renewal(kept(secret, signer, &first), secret, &wanted)
+        resources::secrets::check_renewal(secret_state(secret, ca_secret, &original_uid), secret, &subjects)
     };
     let mut resolved = image::resolve(cluster, stateful_set.as_ref(), &context.node_image);
-    let (shown, deferred_tls) =
-        certificate::observe(&mut resolved, stateful_set.as_ref(), (signer, nodes.as_ref()), context).await?;
+    let (serving_certificate, deferred_tls) = certificate::observe(
+        &mut resolved,
+        stateful_set.as_ref(),
+        (ca_secret, nodes.as_ref()),
+        context,
+    )
+    .await?;
     let hosts = tls::managed_hosts(&resolved);
     let mut observed = Observed {
         cluster: resolved,
-        recovery: signer.and_then(secrets::recovery),
-        authority: kept(signer, None, &first),
-        nodes_certificate: leaves(nodes.as_ref(), &addresses, &hosts),
-        courier_certificate: leaves(courier.as_ref(), &[], &[]),
-        tracked_secrets: unowned::secrets([&authority, &courier]),
-        token: bootstrap.as_ref().and_then(|secret| token(secret, &id)),
-        taken: foreign_secrets([&authority, &nodes, &courier, &bootstrap]),
-        due: None,
+        recovery: ca_secret.and_then(secrets::recorded_recovery),
+        ca_secret: secret_state(ca_secret, None, &original_uid),
+        node_certificates: certificate_state(nodes.as_ref(), &addresses, &hosts),
+        client_certificate: certificate_state(client_secret.as_ref(), &[], &[]),
+        prunable_secrets: prune_protection::prunable_secrets([&authority, &client_secret]),
+        bootstrap_token: bootstrap.as_ref().and_then(|secret| bootstrap_token(secret, &id)),
+        name_conflicts: conflicting_secrets([&authority, &nodes, &client_secret, &bootstrap]),
+        resources_to_apply: None,
         stamp_key: None,
-        stamp_keys_end: None,
+        stamp_keys_expiry: None,
         new_stamp_keys: Vec::new(),
         stamp_keys_to_retire: Vec::new(),
-        admission: context.guards.standing_in(&names.namespace),
+        admission: context.guards.enforcement_in(&names.namespace),
         is_eks: false,
-        missing: secrets::missing(cluster, &secrets).await?,
-        shown,
+        missing_secrets: secrets::find_missing(cluster, &secrets).await?,
+        serving_certificate,
         deferred_tls,
         stateful_set,
         pods: pods::observe(&names, addresses.len(), context).await?,
         claims: volumes::observe(&names, addresses.len(), context).await?,
-        silent: Vec::new(),
-        lost: Vec::new(),
-        answers: Vec::new(),
+        unreachable_for: Vec::new(),
+        losses: Vec::new(),
+        node_statuses: Vec::new(),
         nodes: addresses,
         id,
     };
-    observed.answers = answers(&observed, context).await?;
-    observed.silent = context.silences.note(&uid, &observed.answers);
-    observed.lost = lost::observe(&observed, context).await?;
+    observed.node_statuses = fetch_node_statuses(&observed, context).await?;
+    observed.unreachable_for = context.silences.record(&uid, &observed.node_statuses);
+    observed.losses = node_loss::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
-    observed.due = due(&observed, issuer.as_ref(), context.chooses_ids().await?, context)?;
-    let others = foreign_children(&observed, context).await?;
-    observed.taken.extend(others);
+    observed.resources_to_apply = resources_to_apply(
+        &observed,
+        issuer.as_ref(),
+        context.platform_assigns_pod_ids().await?,
+        context,
+    )?;
+    let conflicts = conflicting_resources(&observed, context).await?;
+    observed.name_conflicts.extend(conflicts);
     if !observed.is_bootstrapped() {
         let key = stamp_keys::current_key(&context.client, &context.namespace).await;
         observed.stamp_key = Some(key.map_err(|error| with_causes(&error)));
-    } else if is_available(&observed.answers) {
-        look_at_stamp_keys(&mut observed, context).await;
+    } else if has_quorum(&observed.node_statuses) {
+        observe_stamp_keys(&mut observed, context).await;
     }
     Ok(observed)
 }
 
 /// Written down with the CA, which is there as long as anything of the cluster.
-fn id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> String {
-    let first = names::first_uid(cluster);
-    let written = authority.and_then(|secret| secret.annotations().get(CLUSTER_ID));
-    let written = written.filter(|id| names::number(id, &first).is_some());
-    written.cloned().unwrap_or_else(|| names::cluster_id(cluster))
+fn resolve_cluster_id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> String {
+    let original_uid = names::original_uid(cluster);
+    let recorded = authority.and_then(|secret| secret.annotations().get(CLUSTER_ID_ANNOTATION));
+    let recorded = recorded.filter(|id| names::incarnation(id, &original_uid).is_some());
+    recorded.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
 /// The objects of the cluster as they should be, unless they are as they were applied a moment ago.
-fn due(
+fn resources_to_apply(
     observed: &Observed,
     token_issuer: Option<&TokenIssuer>,
-    chooses_ids: bool,
+    platform_assigns_ids: bool,
     context: &Context,
 ) -> Result<Option<Vec<DynamicObject>>, Error> {
     let (cluster, set) = (&observed.cluster, observed.stateful_set.as_ref());
-    let is_going = set.is_some_and(|set| set.metadata.deletion_timestamp.is_some());
-    if is_going {
+    let is_terminating = set.is_some_and(|set| set.metadata.deletion_timestamp.is_some());
+    if is_terminating {
         return Ok(None);
     }
     if cluster.spec.paused {
         let Some(issuer) = token_issuer.filter(|_| set.is_some()) else {
             return Ok(None);
         };
-        let due = vec![resources::signing_keys(cluster, issuer)?];
-        return Ok(context.applied.is_due(&observed.uid(), &due).then_some(due));
+        let desired = vec![resources::token_issuer_resource(cluster, issuer)?];
+        return Ok(context.applied.is_due(&observed.uid(), &desired).then_some(desired));
     }
-    let storage = set.and_then(statefulset::storage);
-    let surroundings = Surroundings {
-        pods: members::pods(observed),
+    let storage = set.and_then(statefulset::template_storage);
+    let inputs = ResourceInputs {
+        replicas: members::required_pod_count(observed),
         // The template of claims cannot be changed: where it has to, the StatefulSet is made again.
         storage: storage.as_ref().unwrap_or(&cluster.spec.storage),
         operator_namespace: &context.namespace,
         token_issuer,
-        chooses_ids,
+        platform_assigns_ids,
         cluster_id: &observed.id,
-        recovered: observed.recovered(),
-        server_ca: match &observed.shown {
-            Shown::Certificate(authority) => authority.as_deref(),
-            Shown::Nothing | Shown::Missing(_) | Shown::NoCertManager => None,
+        recovery_source: observed.recovery_source(),
+        server_ca: match &observed.serving_certificate {
+            ServingCertificate::Available(authority) => authority.as_deref(),
+            ServingCertificate::Disabled | ServingCertificate::Missing(_) | ServingCertificate::NoCertManager => None,
         },
     };
-    let due = tls::applicable(observed, children(cluster, &surroundings)?);
+    let desired = tls::adjust_for_certificate(observed, desired_resources(cluster, &inputs)?);
     // Without its StatefulSet a cluster loses its pods, and reads end.
-    let is_missing = set.is_none() && due.iter().any(|object| resources::is_kind(object, statefulset::KIND));
-    Ok((is_missing || context.applied.is_due(&observed.uid(), &due)).then_some(due))
+    let is_missing = set.is_none()
+        && desired
+            .iter()
+            .any(|object| resources::is_kind(object, statefulset::KIND));
+    Ok((is_missing || context.applied.is_due(&observed.uid(), &desired)).then_some(desired))
 }
 
 /// Whose a Secret is; a leaf is outdated when `signer` is another CA than it was signed by.
-fn kept(secret: Option<&Secret>, signer: Option<&Secret>, first: &str) -> Kept {
+fn secret_state(secret: Option<&Secret>, ca_secret: Option<&Secret>, original_uid: &str) -> SecretState {
     let Some(secret) = secret else {
-        return Kept::Missing;
+        return SecretState::Missing;
     };
-    let authority = |secret: &Secret| secret.data.as_ref().and_then(|data| data.get(CA).cloned());
-    match secret.annotations().get(CLUSTER_ID) {
-        None => Kept::Foreign,
-        Some(other) if names::number(other, first).is_none() => Kept::Anothers(other.clone()),
-        Some(_) if signer.is_some_and(|signer| authority(signer) != authority(secret)) => Kept::Outdated,
-        Some(_) => Kept::Ours,
+    let authority = |secret: &Secret| secret.data.as_ref().and_then(|data| data.get(CA_ENTRY).cloned());
+    match secret.annotations().get(CLUSTER_ID_ANNOTATION) {
+        None => SecretState::Unmanaged,
+        Some(other) if names::incarnation(other, original_uid).is_none() => SecretState::OtherCluster(other.clone()),
+        Some(_) if ca_secret.is_some_and(|ca_secret| authority(ca_secret) != authority(secret)) => SecretState::WrongCa,
+        Some(_) => SecretState::Current,
     }
 }
 
-fn foreign_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
+fn conflicting_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
     let foreign = secrets.into_iter().flatten();
     foreign
-        .filter(|secret| !secret.annotations().contains_key(CLUSTER_ID))
+        .filter(|secret| !secret.annotations().contains_key(CLUSTER_ID_ANNOTATION))
         .map(|secret| format!("Secret {}", secret.name_any()))
         .collect()
 }
 
 /// Those objects, under the names of what is to be applied, that no controller owner reference makes this cluster's.
-async fn foreign_children(observed: &Observed, context: &Context) -> Result<Vec<String>, Error> {
+async fn conflicting_resources(observed: &Observed, context: &Context) -> Result<Vec<String>, Error> {
     let mut foreign = Vec::new();
-    for object in observed.due.iter().flatten() {
-        let api = resources::api(object, &context.client)?;
+    for object in observed.resources_to_apply.iter().flatten() {
+        let api = resources::api_for(object, &context.client)?;
         let found = api.get_metadata_opt(&object.name_any()).await;
         let Some(found) = found.map_err(Error::kubernetes("look for an object of the cluster"))? else {
             continue;
@@ -200,19 +215,19 @@ async fn foreign_children(observed: &Observed, context: &Context) -> Result<Vec<
 }
 
 /// Asked only of a cluster that is available, and only for as long as a node may take: a status must not wait for it.
-async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
-    let Ok(courier) = context.couriers.get(&observed.cluster).await else {
+async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
+    let Ok(client) = context.couriers.get(&observed.cluster).await else {
         return;
     };
-    let asked = tokio::time::timeout(STATUS_TIMEOUT, courier.stamp_keys()).await;
-    let (Ok(Ok(keys)), Ok(id)) = (asked, ClusterId::parse(&observed.id)) else {
+    let response = tokio::time::timeout(STATUS_TIMEOUT, client.stamp_keys()).await;
+    let (Ok(Ok(keys)), Ok(id)) = (response, ClusterId::parse(&observed.id)) else {
         return;
     };
-    observed.stamp_keys_end = keys.iter().map(|key| key.not_after).max();
-    match stamp_keys::updates(&context.client, &context.namespace, &id, &keys).await {
+    observed.stamp_keys_expiry = keys.iter().map(|key| key.not_after).max();
+    match stamp_keys::pending_updates(&context.client, &context.namespace, &id, &keys).await {
         Ok(updates) => {
-            observed.new_stamp_keys = updates.to_learn;
-            if !updates.to_retire.is_empty() && can_retire_keys(&courier).await {
+            observed.new_stamp_keys = updates.to_register;
+            if !updates.to_retire.is_empty() && can_retire_keys(&client).await {
                 observed.stamp_keys_to_retire = updates.to_retire;
             }
         }
@@ -224,47 +239,49 @@ async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
 }
 
 /// Whether the cluster version allows it.
-async fn can_retire_keys(courier: &OperatorClient) -> bool {
-    let asked = tokio::time::timeout(STATUS_TIMEOUT, courier.governance_status()).await;
-    matches!(asked, Ok(Ok(standing)) if standing.cluster_version >= RetireStampKey::CLUSTER_VERSION)
+async fn can_retire_keys(client: &OperatorClient) -> bool {
+    let response = tokio::time::timeout(STATUS_TIMEOUT, client.governance_status()).await;
+    matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::CLUSTER_VERSION)
 }
 
 /// The token of this cluster, not of an earlier one whose Secret is still being collected.
-fn token(secret: &Secret, id: &str) -> Option<String> {
-    let made_for = secret.annotations().get(CLUSTER_ID)?;
-    secret::text(secret, TOKEN)
-        .filter(|_| made_for == id)
+fn bootstrap_token(secret: &Secret, id: &str) -> Option<String> {
+    let owner_id = secret.annotations().get(CLUSTER_ID_ANNOTATION)?;
+    secret::text(secret, TOKEN_ENTRY)
+        .filter(|_| owner_id == id)
         .map(str::to_owned)
 }
 
-async fn stateful_set(names: &Names, context: &Context) -> Result<Option<StatefulSet>, Error> {
-    let api = context.api::<StatefulSet>(&names.namespace);
+async fn get_stateful_set(names: &ClusterNames, context: &Context) -> Result<Option<StatefulSet>, Error> {
+    let api = context.namespaced_api::<StatefulSet>(&names.namespace);
     api.get_opt(&names.cluster)
         .await
         .map_err(Error::kubernetes("read the StatefulSet"))
 }
 
 /// Asks every node at once. One that does not answer is no error: it may be starting.
-async fn answers(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeStatus>>, Error> {
-    match observed.courier_certificate {
+async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeStatus>>, Error> {
+    match observed.client_certificate {
         // Nodes that run may know an outdated one.
-        Kept::Ours | Kept::Due | Kept::Outdated => {}
-        Kept::Missing | Kept::Anothers(_) | Kept::Foreign => return Ok(vec![None; observed.nodes.len()]),
+        SecretState::Current | SecretState::RenewalDue | SecretState::WrongCa => {}
+        SecretState::Missing | SecretState::OtherCluster(_) | SecretState::Unmanaged => {
+            return Ok(vec![None; observed.nodes.len()]);
+        }
     }
-    let courier = context.couriers.get(&observed.cluster).await?;
-    let asked = observed.nodes.iter().map(|node| ask(&courier, node));
-    let answers: Vec<_> = futures::future::join_all(asked).await;
-    if answers.iter().all(Option::is_none) {
+    let client = context.couriers.get(&observed.cluster).await?;
+    let requests = observed.nodes.iter().map(|node| fetch_node_status(&client, node));
+    let statuses: Vec<_> = futures::future::join_all(requests).await;
+    if statuses.iter().all(Option::is_none) {
         // The credential may have been made again.
-        context.couriers.known.forget(&observed.uid());
+        context.couriers.by_uid.forget(&observed.uid());
     }
-    Ok(answers)
+    Ok(statuses)
 }
 
-async fn ask(courier: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
-    let only = courier.for_endpoint(&node.courier_url).ok()?;
-    let answered = tokio::time::timeout(STATUS_TIMEOUT, only.status()).await;
-    match answered {
+async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
+    let node_client = client.for_endpoint(&node.courier_url).ok()?;
+    let response = tokio::time::timeout(STATUS_TIMEOUT, node_client.status()).await;
+    match response {
         Ok(Ok(status)) => Some(status),
         Ok(Err(error)) => {
             tracing::debug!(pod = node.pod, error = with_causes(&error), "a node does not answer");
@@ -277,18 +294,18 @@ async fn ask(courier: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::cluster::plan::change::tests::cluster;
-    use crate::runtime::context::tests::unanswered;
+    use crate::controllers::cluster::plan::change::tests::running_cluster;
+    use crate::runtime::context::tests::context_with_unresponsive_api;
 
     #[tokio::test]
-    async fn a_deleted_stateful_set_is_applied_again_at_once() {
-        let (context, _api_server) = unanswered();
-        let mut observed = cluster(3, 3);
-        let due = |observed: &Observed| due(observed, None, false, &context).expect("objects");
-        let objects = due(&observed).expect("nothing was applied yet");
-        context.applied.done(&observed.uid(), &objects);
-        assert_eq!(due(&observed), None);
+    async fn deleted_stateful_set_is_reapplied_immediately() {
+        let (context, _api_server) = context_with_unresponsive_api();
+        let mut observed = running_cluster(3, 3);
+        let to_apply = |observed: &Observed| resources_to_apply(observed, None, false, &context).expect("objects");
+        let objects = to_apply(&observed).expect("nothing was applied yet");
+        context.applied.record(&observed.uid(), &objects);
+        assert_eq!(to_apply(&observed), None);
         observed.stateful_set = None;
-        assert_eq!(due(&observed), Some(objects));
+        assert_eq!(to_apply(&observed), Some(objects));
     }
 }

@@ -8,16 +8,16 @@ use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::Resource as _;
 
-use super::governance::{DIFFERS, Governed, PENDING};
+use super::governance::{GOVERNANCE_DIFFERS, GOVERNANCE_PENDING, GovernanceResult};
 use super::identity::IDENTITY_RULES;
-use super::members::{best_informed, is_available};
-use super::model::{Done, Observed, Plan, Standing};
+use super::members::{has_quorum, most_current_status};
+use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
 use super::plan::recovery;
 use super::resources::tls;
 use super::{backup, image};
 use crate::error::Error;
-use crate::names::Names;
-use crate::runtime::conditions::{self, Wanted};
+use crate::names::ClusterNames;
+use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
@@ -26,18 +26,22 @@ const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
 /// So long before the end somebody must know.
 const STAMP_KEY_WARNING_MS: i64 = 14 * 24 * 3_600_000;
 /// Conditions that say how the last look ended; the others stay where a look fails.
-const STANDING: [&str; 3] = ["Ready", "Reconciling", "Stalled"];
+const SUMMARY_CONDITIONS: [&str; 3] = ["Ready", "Reconciling", "Stalled"];
 
 /// The status of a cluster that could not be looked after: what was known, and why.
-pub(super) fn blocked(cluster: &ConfmanCluster, (reason, message): (&str, &str), now: &Time) -> ConfmanClusterStatus {
+pub(super) fn stalled_status(
+    cluster: &ConfmanCluster,
+    (reason, message): (&str, &str),
+    now: &Time,
+) -> ConfmanClusterStatus {
     let old = cluster.status.clone().unwrap_or_default();
     let generation = cluster.meta().generation;
-    let wanted = conditions::stalled(reason, message);
-    let mut conditions = conditions::merge(&old.conditions, &wanted, generation, now);
+    let desired = conditions::stalled(reason, message);
+    let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     let others = old.conditions.iter();
     conditions.extend(
         others
-            .filter(|other| !STANDING.contains(&other.type_.as_str()))
+            .filter(|other| !SUMMARY_CONDITIONS.contains(&other.type_.as_str()))
             .cloned(),
     );
     ConfmanClusterStatus {
@@ -48,46 +52,52 @@ pub(super) fn blocked(cluster: &ConfmanCluster, (reason, message): (&str, &str),
 }
 
 /// The status that follows.
-pub(super) fn status(
+pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
-    (done, governed): (&Done, Option<&Governed>),
+    (result, governance): (&ExecutionResult, Option<&GovernanceResult>),
     now: &Time,
 ) -> ConfmanClusterStatus {
     let old = observed.cluster.status.clone().unwrap_or_default();
-    let exists = observed.is_bootstrapped() || done.initialised;
-    let leader = leader(&observed.answers);
-    let refused = governed.and_then(|governed| governed.refused.as_ref());
-    let mut wanted = conditions_of(observed, plan, done, refused);
+    let is_bootstrapped = observed.is_bootstrapped() || result.initialised;
+    let leader = leader_id(&observed.node_statuses);
+    let rejection = governance.and_then(|governance| governance.rejection.as_ref());
+    let mut desired = desired_conditions(observed, plan, result, rejection);
     let at = Timestamp::from_millis(now.0.as_millisecond());
-    wanted.extend(backup::condition(&observed.cluster, &observed.answers, at));
-    wanted.extend(backup::pruning_condition(&observed.answers));
-    wanted.extend(recovery::refused(observed));
-    wanted.extend(stamp_key_expires(observed.stamp_keys_end, &old, now));
-    wanted.extend(
-        governed
+    desired.extend(backup::succeeded_condition(
+        &observed.cluster,
+        &observed.node_statuses,
+        at,
+    ));
+    desired.extend(backup::pruning_condition(&observed.node_statuses));
+    desired.extend(recovery::rejection_condition(observed));
+    desired.extend(stamp_key_condition(observed.stamp_keys_expiry, &old, now));
+    desired.extend(
+        governance
             .iter()
-            .flat_map(|governed| governed.conditions(&observed.cluster)),
+            .flat_map(|governance| governance.conditions(&observed.cluster)),
     );
     let generation = observed.cluster.meta().generation;
-    let mut conditions = conditions::merge(&old.conditions, &wanted, generation, now);
-    if governed.is_none() {
+    let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
+    if governance.is_none() {
         // Not asked is not gone.
-        let is_about_it = |found: &&Condition| [PENDING, DIFFERS, IDENTITY_RULES].contains(&found.type_.as_str());
-        conditions.extend(old.conditions.iter().filter(is_about_it).cloned());
+        let is_governance = |found: &&Condition| {
+            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES].contains(&found.type_.as_str())
+        };
+        conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }
     let mut next = ConfmanClusterStatus {
         observed_generation: generation,
         conditions,
-        cluster_id: if exists {
+        cluster_id: if is_bootstrapped {
             Some(observed.id.clone())
         } else {
             old.cluster_id
         },
-        image: image::in_use(&observed.cluster, observed.stateful_set.as_ref()),
-        leader: leader.and_then(|id| pod_of(observed, id)),
-        term: term(&observed.answers).and_then(|term| i64::try_from(term).ok()),
-        members: members(observed, &old.members),
+        image: image::status_image(&observed.cluster, observed.stateful_set.as_ref()),
+        leader: leader.and_then(|id| pod_of_member(observed, id)),
+        term: highest_term(&observed.node_statuses).and_then(|term| i64::try_from(term).ok()),
+        members: member_statuses(observed, &old.members),
         ready_replicas: observed
             .stateful_set
             .as_ref()
@@ -96,8 +106,8 @@ pub(super) fn status(
         endpoint: tls::endpoint(&observed.cluster),
         ..old
     };
-    if let Some(governed) = governed {
-        governed.show(&observed.cluster, &mut next);
+    if let Some(governance) = governance {
+        governance.apply_to_status(&observed.cluster, &mut next);
     }
     next
 }
@@ -108,122 +118,136 @@ pub(super) async fn write(
     status: &ConfmanClusterStatus,
     context: &Context,
 ) -> Result<(), Error> {
-    let names = Names::of(cluster);
-    let api = context.api::<ConfmanCluster>(&names.namespace);
+    let names = ClusterNames::for_cluster(cluster);
+    let api = context.namespaced_api::<ConfmanCluster>(&names.namespace);
     patch::status(&api, cluster, cluster.status.as_ref(), status).await
 }
 
-fn conditions_of(observed: &Observed, plan: &Plan, done: &Done, governance: Option<&(String, String)>) -> Vec<Wanted> {
-    let mut wanted = match (&plan.standing, &done.refused) {
-        (Standing::Deleting, _) => conditions::reconciling("Deleting", "the cluster is being deleted"),
-        (Standing::Stalled(reason, message), _) => conditions::stalled(reason, message),
-        (Standing::Forming(reason, _), Some(refused)) => waiting(observed, reason, refused),
-        (Standing::Changing(reason, message), Some(refused)) => {
-            waiting(observed, reason, &format!("{message}: {refused}"))
+fn desired_conditions(
+    observed: &Observed,
+    plan: &Plan,
+    result: &ExecutionResult,
+    governance_rejection: Option<&(String, String)>,
+) -> Vec<ConditionSpec> {
+    let mut desired = match (&plan.phase, &result.node_error) {
+        (ClusterPhase::Deleting, _) => conditions::reconciling("Deleting", "the cluster is being deleted"),
+        (ClusterPhase::Stalled(reason, message), _) => conditions::stalled(reason, message),
+        (ClusterPhase::Forming(reason, _), Some(error)) => progress_conditions(observed, reason, error),
+        (ClusterPhase::Changing(reason, message), Some(error)) => {
+            progress_conditions(observed, reason, &format!("{message}: {error}"))
         }
-        (Standing::Forming(reason, message) | Standing::Changing(reason, message), None) => {
-            waiting(observed, reason, message)
+        (ClusterPhase::Forming(reason, message) | ClusterPhase::Changing(reason, message), None) => {
+            progress_conditions(observed, reason, message)
         }
-        (Standing::Paused, _) if !observed.is_bootstrapped() => {
+        (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => {
             conditions::reconciling("Paused", "spec.paused is true: the cluster is not created yet")
         }
-        (Standing::Exists | Standing::Paused, _) => match governance {
+        (ClusterPhase::Exists | ClusterPhase::Paused, _) => match governance_rejection {
             Some((reason, message)) => conditions::stalled(reason, message),
-            None => serving(observed),
+            None => readiness_conditions(observed),
         },
     };
     // What stalls the whole cluster, such as a lost majority, is the worse news.
-    if let Some((reason, message)) = &done.stuck
-        && !matches!(plan.standing, Standing::Stalled(..))
+    if let Some((reason, message)) = &result.stalled
+        && !matches!(plan.phase, ClusterPhase::Stalled(..))
     {
-        wanted = conditions::stalled(reason, message);
+        desired = conditions::stalled(reason, message);
     }
-    wanted.push(available(observed));
-    wanted.extend(admission_enforced(observed));
-    if plan.standing == Standing::Paused {
+    desired.push(available_condition(observed));
+    desired.extend(admission_condition(observed));
+    if plan.phase == ClusterPhase::Paused {
         let message =
             "spec.paused is true: members, pods, volumes and other objects of the cluster are left as they are";
-        wanted.push(Wanted::new("Paused", "True", "Paused", message));
+        desired.push(ConditionSpec::new("Paused", "True", "Paused", message));
     }
-    wanted
+    desired
 }
 
 /// Work that goes on, unless nodes cannot start until somebody changes something.
-fn waiting(observed: &Observed, reason: &str, message: &str) -> Vec<Wanted> {
-    match obstacles::in_the_way(observed) {
+fn progress_conditions(observed: &Observed, reason: &str, message: &str) -> Vec<ConditionSpec> {
+    match obstacles::summarise(observed) {
         None => conditions::reconciling(reason, message),
-        Some((what, false)) => conditions::reconciling(reason, format!("{message}; {what}")),
-        Some((what, true)) => conditions::stalled("NodesCannotStart", format!("{message}; {what}")),
+        Some((problems, false)) => conditions::reconciling(reason, format!("{message}; {problems}")),
+        Some((problems, true)) => conditions::stalled("NodesCannotStart", format!("{message}; {problems}")),
     }
 }
 
-fn serving(observed: &Observed) -> Vec<Wanted> {
-    let silent = observed.pods_where(|answer| answer.is_none_or(|status| status.leader.is_none()));
-    if silent.is_empty() {
+fn readiness_conditions(observed: &Observed) -> Vec<ConditionSpec> {
+    let not_serving = observed.pods_where(|status| status.is_none_or(|status| status.leader.is_none()));
+    if not_serving.is_empty() {
         conditions::ready("Serving", format!("all {} nodes serve", observed.nodes.len()))
     } else {
-        waiting(observed, "NodesMissing", &format!("waiting for {}", silent.join(", ")))
+        progress_conditions(
+            observed,
+            "NodesMissing",
+            &format!("waiting for {}", not_serving.join(", ")),
+        )
     }
 }
 
-fn available(observed: &Observed) -> Wanted {
-    if is_available(&observed.answers) {
-        return Wanted::new("Available", "True", "Quorum", "a quorum of nodes follows one leader");
+fn available_condition(observed: &Observed) -> ConditionSpec {
+    if has_quorum(&observed.node_statuses) {
+        return ConditionSpec::new("Available", "True", "Quorum", "a quorum of nodes follows one leader");
     }
     let message = "no quorum of nodes follows one leader: nothing can be published; published values that nodes have \
                    can still be read";
-    Wanted::new("Available", "False", "NoQuorum", message)
+    ConditionSpec::new("Available", "False", "NoQuorum", message)
 }
 
-fn admission_enforced(observed: &Observed) -> Option<Wanted> {
+fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
     Some(match observed.admission.as_ref()? {
         Ok(()) => {
             let message = "admission policies, webhook and CRDs are as installed";
-            Wanted::new("AdmissionEnforced", "True", "AsInstalled", message)
+            ConditionSpec::new("AdmissionEnforced", "True", "AsInstalled", message)
         }
-        Err(why) => Wanted::new("AdmissionEnforced", "False", "NotAsInstalled", why),
+        Err(why) => ConditionSpec::new("AdmissionEnforced", "False", "NotAsInstalled", why),
     })
 }
 
 /// Said for two weeks before the last key ends, and after. A cluster that cannot be asked has the keys that it had.
-fn stamp_key_expires(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<Wanted> {
+fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
     let Some(end) = end else {
         let found = old
             .conditions
             .iter()
             .find(|condition| condition.type_ == STAMP_KEY_EXPIRES)?;
-        return Some(Wanted::new(STAMP_KEY_EXPIRES, "True", &found.reason, &found.message));
+        return Some(ConditionSpec::new(
+            STAMP_KEY_EXPIRES,
+            "True",
+            &found.reason,
+            &found.message,
+        ));
     };
-    let left_ms = end.as_millis() - now.0.as_millisecond();
-    let what = "no declaration, request or review made through Kubernetes counts in this cluster";
-    let cure = "See why admission makes no new one, in the log of deployment confman-admission";
-    let (reason, message) = if left_ms <= 0 {
+    let remaining_ms = end.as_millis() - now.0.as_millisecond();
+    let consequence = "no declaration, request or review made through Kubernetes counts in this cluster";
+    let advice = "See why admission makes no new one, in the log of deployment confman-admission";
+    let (reason, message) = if remaining_ms <= 0 {
         (
             "Expired",
             format!(
-                "the last stamp key expired at {end}: {what}. Published values can still be read. Two admins of / can add a new \
+                "the last stamp key expired at {end}: {consequence}. Published values can still be read. Two admins of / can add a new \
                  key: POST /api/v1/admin/stamp-keys"
             ),
         )
-    } else if left_ms <= STAMP_KEY_WARNING_MS {
+    } else if remaining_ms <= STAMP_KEY_WARNING_MS {
         (
             "ExpiresSoon",
-            format!("the last stamp key expires at {end}; from then on {what}. {cure}"),
+            format!("the last stamp key expires at {end}; from then on {consequence}. {advice}"),
         )
     } else {
         return None;
     };
-    Some(Wanted::new(STAMP_KEY_EXPIRES, "True", reason, message))
+    Some(ConditionSpec::new(STAMP_KEY_EXPIRES, "True", reason, message))
 }
 
 /// The leader of the highest term that anybody knows.
-fn leader(answers: &[Option<NodeStatus>]) -> Option<&str> {
-    let known = answers.iter().flatten().filter(|status| status.leader.is_some());
+fn leader_id(statuses: &[Option<NodeStatus>]) -> Option<&str> {
+    let known = statuses.iter().flatten().filter(|status| status.leader.is_some());
     known.max_by_key(|status| status.term)?.leader.as_deref()
 }
 
-fn term(answers: &[Option<NodeStatus>]) -> Option<u64> {
-    answers
+fn highest_term(statuses: &[Option<NodeStatus>]) -> Option<u64> {
+    statuses
         .iter()
         .flatten()
         .map(|status| status.term)
@@ -231,15 +255,15 @@ fn term(answers: &[Option<NodeStatus>]) -> Option<u64> {
         .filter(|term| *term > 0)
 }
 
-fn pod_of(observed: &Observed, id: &str) -> Option<String> {
-    members(observed, &[])
+fn pod_of_member(observed: &Observed, id: &str) -> Option<String> {
+    member_statuses(observed, &[])
         .into_iter()
         .find(|member| member.id == id)
         .map(|member| member.name)
 }
 
 /// As the status names it.
-fn role(role: MemberRole) -> &'static str {
+fn role_name(role: MemberRole) -> &'static str {
     match role {
         MemberRole::Leader => "Leader",
         MemberRole::Follower => "Follower",
@@ -251,25 +275,25 @@ fn role(role: MemberRole) -> &'static str {
 
 /// The members as the best informed node knows them, with what each says of itself. How far each is changes with every
 /// write: it is told as often as everything is applied again, and stays as it was in between.
-fn members(observed: &Observed, old: &[Member]) -> Vec<Member> {
-    let Some(best) = best_informed(&observed.answers) else {
+fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
+    let Some(best) = most_current_status(&observed.node_statuses) else {
         let status = observed.cluster.status.as_ref();
         return status.map(|status| status.members.clone()).unwrap_or_default();
     };
     let member = |ordinal: usize| {
         let node = observed.nodes.get(ordinal)?;
-        let known = best.members.iter().find(|member| member.address == node.peer_address)?;
-        let own = observed.answers.get(ordinal)?.as_ref();
-        let told = old.iter().find(|old| old.id == known.node_id);
-        let matched = known.matched_index.and_then(|index| i64::try_from(index).ok());
+        let raft_member = best.members.iter().find(|member| member.address == node.peer_address)?;
+        let own = observed.node_statuses.get(ordinal)?.as_ref();
+        let previous = old.iter().find(|old| old.id == raft_member.node_id);
+        let matched = raft_member.matched_index.and_then(|index| i64::try_from(index).ok());
         Some(Member {
-            matched_index: match told.and_then(|told| told.matched_index) {
-                Some(told) if observed.due.is_none() => Some(told),
+            matched_index: match previous.and_then(|previous| previous.matched_index) {
+                Some(previous) if observed.resources_to_apply.is_none() => Some(previous),
                 Some(_) | None => matched,
             },
             name: node.pod.clone(),
-            id: known.node_id.clone(),
-            role: role(known.role).to_owned(),
+            id: raft_member.node_id.clone(),
+            role: role_name(raft_member.role).to_owned(),
             version: own.map(|status| status.version.clone()),
         })
     };
@@ -279,42 +303,45 @@ fn members(observed: &Observed, old: &[Member]) -> Vec<Member> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::cluster::plan::change::tests::cluster;
+    use crate::controllers::cluster::plan::change::tests::running_cluster;
 
     #[test]
-    fn a_stalled_cluster_is_reported_before_a_stuck_step() {
-        let done = Done {
-            stuck: Some(("VolumesCannotGrow", String::new())),
-            ..Done::default()
+    fn cluster_stall_takes_precedence_over_stalled_step() {
+        let result = ExecutionResult {
+            stalled: Some(("VolumesCannotGrow", String::new())),
+            ..ExecutionResult::default()
         };
-        for (standing, expected) in [
-            (Standing::Stalled("QuorumLost", String::new()), "QuorumLost"),
-            (Standing::Changing("VolumesGrow", String::new()), "VolumesCannotGrow"),
+        for (phase, expected) in [
+            (ClusterPhase::Stalled("QuorumLost", String::new()), "QuorumLost"),
+            (
+                ClusterPhase::Changing("VolumesGrow", String::new()),
+                "VolumesCannotGrow",
+            ),
         ] {
             let steps = Vec::new();
-            let wanted = conditions_of(&cluster(3, 3), &Plan { steps, standing }, &done, None);
-            let stalled = wanted.iter().find(|condition| condition.type_ == "Stalled");
+            let desired = desired_conditions(&running_cluster(3, 3), &Plan { steps, phase }, &result, None);
+            let stalled = desired.iter().find(|condition| condition.type_ == "Stalled");
             assert_eq!(stalled.expect("it is stalled").reason, expected);
-            assert!(wanted.iter().any(|condition| condition.type_ == "AdmissionEnforced"));
+            assert!(desired.iter().any(|condition| condition.type_ == "AdmissionEnforced"));
         }
     }
 
     #[test]
-    fn the_end_of_the_last_stamp_key_is_told_two_weeks_before_and_after() {
+    fn stamp_key_expiry_is_reported_two_weeks_ahead() {
         let day = 24 * 3_600_000;
         let now = Time(jiff::Timestamp::from_millisecond(100 * day).expect("in range"));
         let mut old = ConfmanClusterStatus::default();
-        let told = |end: Option<i64>, old: &ConfmanClusterStatus| {
-            let wanted = stamp_key_expires(end.map(Timestamp::from_millis), old, &now);
-            wanted.map_or_else(|| "nothing".to_owned(), |wanted| wanted.reason)
+        let reason = |end: Option<i64>, old: &ConfmanClusterStatus| {
+            let condition = stamp_key_condition(end.map(Timestamp::from_millis), old, &now);
+            condition.map_or_else(|| "nothing".to_owned(), |condition| condition.reason)
         };
-        assert_eq!(told(Some(115 * day), &old), "nothing");
-        assert_eq!(told(Some(114 * day), &old), "ExpiresSoon");
-        assert_eq!(told(Some(100 * day), &old), "Expired");
-        assert_eq!(told(None, &old), "nothing");
-        let wanted = stamp_key_expires(Some(Timestamp::from_millis(99 * day)), &old, &now);
-        old.conditions = conditions::merge(&[], wanted.as_slice(), None, &now);
-        assert_eq!(told(None, &old), "Expired", "as long as the cluster cannot be asked");
-        assert_eq!(told(Some(180 * day), &old), "nothing");
+        assert_eq!(reason(Some(115 * day), &old), "nothing");
+        assert_eq!(reason(Some(114 * day), &old), "ExpiresSoon");
+        assert_eq!(reason(Some(100 * day), &old), "Expired");
+        assert_eq!(reason(None, &old), "nothing");
+        let condition = stamp_key_condition(Some(Timestamp::from_millis(99 * day)), &old, &now);
+        old.conditions = conditions::merge(&[], condition.as_slice(), None, &now);
+        assert_eq!(reason(None, &old), "Expired", "as long as the cluster cannot be asked");
+        assert_eq!(reason(Some(180 * day), &old), "nothing");
     }
 }

@@ -14,84 +14,84 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::names::{FIELD_MANAGER, is_config_map_of_a_cluster};
+use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 
 /// Why a projection is not as it should be: reason and message of its condition.
-pub(in crate::controllers) type Trouble = (&'static str, String);
+pub(in crate::controllers) type ProjectionFailure = (&'static str, String);
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::controllers) enum Write {
+pub(in crate::controllers) enum ConfigMapWrite {
     /// It holds what is published.
-    Nothing,
+    UpToDate,
     /// There is none.
     Create(Box<ConfigMap>),
     /// It holds something else; true if that was somebody's hand, and not a newer value.
     Replace(Box<ConfigMap>, bool),
     /// Somebody has made it immutable: only another one can hold something else.
-    Renew(Box<ConfigMap>),
+    Recreate(Box<ConfigMap>),
 }
 
 /// Decides about the `ConfigMap` `name` of `owner`.
 ///
 /// # Errors
 /// The `ConfigMap` is somebody else's.
-pub(in crate::controllers) fn plan(
+pub(in crate::controllers) fn plan_write(
     owner: &ConfigNamespace,
     name: &str,
     files: &Projection,
-    present: Option<&ConfigMap>,
-) -> Result<Write, Trouble> {
-    if is_config_map_of_a_cluster(name) {
+    existing: Option<&ConfigMap>,
+) -> Result<ConfigMapWrite, ProjectionFailure> {
+    if is_reserved_config_map_name(name) {
         let message = format!(
             "ConfigMap {name} has the name of one that a ConfmanCluster makes for itself: choose another configMapName"
         );
         return Err(("NameTaken", message));
     }
     let revision = files.index.to_string();
-    let mut wanted = wanted(owner, name, files, present)?;
-    let Some(present) = present else {
-        wanted
+    let mut desired = desired_config_map(owner, name, files, existing)?;
+    let Some(existing) = existing else {
+        desired
             .annotations_mut()
             .insert(PROJECTION_REVISION.to_owned(), revision);
-        return Ok(Write::Create(Box::new(wanted)));
+        return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
-    check_own(owner, present)?;
+    check_ownership(owner, existing)?;
     // The revision moves with the files only, or every change elsewhere would wake whoever watches this one.
-    let has_files = (&wanted.data, &wanted.binary_data) == (&present.data, &present.binary_data);
-    let is_same = wanted.metadata.annotations == present.metadata.annotations
-        && wanted.metadata.labels == present.metadata.labels
-        && wanted.metadata.owner_references == present.metadata.owner_references
-        && has_files
-        && present.immutable != Some(true);
+    let has_same_files = (&desired.data, &desired.binary_data) == (&existing.data, &existing.binary_data);
+    let is_same = desired.metadata.annotations == existing.metadata.annotations
+        && desired.metadata.labels == existing.metadata.labels
+        && desired.metadata.owner_references == existing.metadata.owner_references
+        && has_same_files
+        && existing.immutable != Some(true);
     if is_same {
-        return Ok(Write::Nothing);
+        return Ok(ConfigMapWrite::UpToDate);
     }
     let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST).cloned();
-    let by_hand = !has_files && digest(&wanted) == digest(present);
-    wanted
+    let was_edited = !has_same_files && digest(&desired) == digest(existing);
+    desired
         .annotations_mut()
         .insert(PROJECTION_REVISION.to_owned(), revision);
-    if present.immutable == Some(true) {
-        wanted.metadata = ObjectMeta {
-            name: wanted.metadata.name,
-            namespace: wanted.metadata.namespace,
-            labels: wanted.metadata.labels,
-            annotations: wanted.metadata.annotations,
+    if existing.immutable == Some(true) {
+        desired.metadata = ObjectMeta {
+            name: desired.metadata.name,
+            namespace: desired.metadata.namespace,
+            labels: desired.metadata.labels,
+            annotations: desired.metadata.annotations,
             ..ObjectMeta::default()
         };
-        return Ok(Write::Renew(Box::new(wanted)));
+        return Ok(ConfigMapWrite::Recreate(Box::new(desired)));
     }
-    Ok(Write::Replace(Box::new(wanted), by_hand))
+    Ok(ConfigMapWrite::Replace(Box::new(desired), was_edited))
 }
 
 /// Digest of `files`.
-pub(in crate::controllers) fn digest(files: &Projection) -> String {
+pub(in crate::controllers) fn content_digest(files: &Projection) -> String {
     Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
 }
 
 /// The files that `map` holds.
-pub(in crate::controllers) fn files_of(map: &ConfigMap) -> Projection {
+pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     let binary = map.binary_data.iter().flatten();
     Projection {
         data: map.data.clone().unwrap_or_default(),
@@ -103,12 +103,12 @@ pub(in crate::controllers) fn files_of(map: &ConfigMap) -> Projection {
 }
 
 /// `present` with exactly the published files; labels and annotations of others stay.
-fn wanted(
+fn desired_config_map(
     owner: &ConfigNamespace,
     name: &str,
     files: &Projection,
-    present: Option<&ConfigMap>,
-) -> Result<ConfigMap, Trouble> {
+    existing: Option<&ConfigMap>,
+) -> Result<ConfigMap, ProjectionFailure> {
     let decoded = files.binary_data.iter().map(|(name, text)| {
         let bytes = STANDARD.decode(text);
         bytes.map(|bytes| (name.clone(), ByteString(bytes)))
@@ -120,20 +120,17 @@ fn wanted(
         )
     };
     let binary_data: BTreeMap<_, _> = decoded.collect::<Result<_, _>>().map_err(unreadable)?;
-    let mut map = present.cloned().unwrap_or_default();
+    let mut map = existing.cloned().unwrap_or_default();
     map.metadata.managed_fields = None;
     map.metadata.name = Some(name.to_owned());
     map.metadata.namespace = owner.namespace();
     map.labels_mut().insert(PROJECTION.to_owned(), "true".to_owned());
     map.annotations_mut().extend([
         (PROJECTION_OWNER.to_owned(), owner.name_any()),
-        (PROJECTION_DIGEST.to_owned(), digest(files)),
+        (PROJECTION_DIGEST.to_owned(), content_digest(files)),
     ]);
-    let goes_with_owner = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
-    map.metadata.owner_references = owner
-        .owner_ref(&())
-        .filter(|_| goes_with_owner)
-        .map(|owner| vec![owner]);
+    let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
+    map.metadata.owner_references = owner.owner_ref(&()).filter(|_| is_owned).map(|owner| vec![owner]);
     map.data = Some(files.data.clone()).filter(|data| !data.is_empty());
     map.binary_data = Some(binary_data).filter(|data| !data.is_empty());
     map.immutable = None;
@@ -142,24 +139,24 @@ fn wanted(
 
 /// A `ConfigMap` is of its controller, or else of whom its annotation names. Without one it is a projection only if we wrote it as
 /// such: the operator makes others too, which are not for the values of a namespace.
-fn check_own(owner: &ConfigNamespace, present: &ConfigMap) -> Result<(), Trouble> {
-    let name = present.name_any();
+fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), ProjectionFailure> {
+    let name = existing.name_any();
     let taken = |message| Err(("NameTaken", message));
-    let mut owners = present.owner_references().iter();
+    let mut owners = existing.owner_references().iter();
     if let Some(controller) = owners.find(|owner| owner.controller == Some(true)) {
-        let (kind, of) = (&controller.kind, &controller.name);
+        let (kind, owner_name) = (&controller.kind, &controller.name);
         return taken(format!(
-            "ConfigMap {name} belongs to {kind} {of}: choose another configMapName"
+            "ConfigMap {name} belongs to {kind} {owner_name}: choose another configMapName"
         ));
     }
-    let mut managers = present.managed_fields().iter().map(|entry| entry.manager.as_deref());
+    let mut managers = existing.managed_fields().iter().map(|entry| entry.manager.as_deref());
     let is_written_by_us = managers.any(|manager| manager == Some(FIELD_MANAGER));
-    match present.annotations().get(PROJECTION_OWNER) {
-        Some(of) if *of == owner.name_any() => Ok(()),
+    match existing.annotations().get(PROJECTION_OWNER) {
+        Some(owner_name) if *owner_name == owner.name_any() => Ok(()),
         Some(other) => taken(format!(
             "ConfigMap {name} is a projection of ConfigNamespace {other}: choose another configMapName"
         )),
-        None if is_written_by_us && present.labels().contains_key(PROJECTION) => Ok(()),
+        None if is_written_by_us && existing.labels().contains_key(PROJECTION) => Ok(()),
         None => taken(format!(
             "somebody else has made ConfigMap {name}: delete it, or choose another configMapName"
         )),
@@ -188,20 +185,20 @@ mod tests {
         }
     }
 
-    fn written(index: u64, value: &str) -> ConfigMap {
-        match plan(&owner("payments"), "shop", &files(index, value), None) {
-            Ok(Write::Create(map)) => *map,
+    fn projected(index: u64, value: &str) -> ConfigMap {
+        match plan_write(&owner("payments"), "shop", &files(index, value), None) {
+            Ok(ConfigMapWrite::Create(map)) => *map,
             other => unreachable!("it is new: {other:?}"),
         }
     }
 
-    fn again(files: &Projection, present: &ConfigMap) -> Result<Write, Trouble> {
-        plan(&owner("payments"), "shop", files, Some(present))
+    fn replan(files: &Projection, existing: &ConfigMap) -> Result<ConfigMapWrite, ProjectionFailure> {
+        plan_write(&owner("payments"), "shop", files, Some(existing))
     }
 
     #[test]
-    fn a_new_one_holds_the_files_and_says_where_they_are_from() {
-        let map = written(7, "blue");
+    fn new_config_map_has_files_and_source_annotations() {
+        let map = projected(7, "blue");
         assert_eq!(
             (map.name_any(), map.namespace()),
             ("shop".to_owned(), Some("apps".to_owned()))
@@ -214,16 +211,19 @@ mod tests {
     }
 
     #[test]
-    fn the_same_values_at_a_later_revision_write_nothing() {
-        assert_eq!(again(&files(9, "blue"), &written(7, "blue")), Ok(Write::Nothing));
+    fn same_values_at_later_revision_write_nothing() {
+        assert_eq!(
+            replan(&files(9, "blue"), &projected(7, "blue")),
+            Ok(ConfigMapWrite::UpToDate)
+        );
     }
 
     #[test]
-    fn a_new_value_replaces_it_and_leaves_labels_of_others() {
-        let mut present = written(7, "blue");
+    fn new_value_replaces_data_and_keeps_foreign_labels() {
+        let mut present = projected(7, "blue");
         present.labels_mut().insert("team".to_owned(), "payments".to_owned());
         present.metadata.resource_version = Some("12".to_owned());
-        let Ok(Write::Replace(map, false)) = again(&files(9, "red"), &present) else {
+        let Ok(ConfigMapWrite::Replace(map, false)) = replan(&files(9, "red"), &present) else {
             unreachable!("it holds something else")
         };
         assert_eq!(map.annotations()[PROJECTION_REVISION], "9");
@@ -237,34 +237,34 @@ mod tests {
     }
 
     #[test]
-    fn what_a_hand_has_added_changed_or_made_immutable_is_undone() {
-        let mut more = written(7, "blue");
+    fn manual_edit_or_immutability_is_reverted() {
+        let mut more = projected(7, "blue");
         more.data
             .get_or_insert_default()
             .insert("mine".to_owned(), "1".to_owned());
         assert!(
-            matches!(again(&files(7, "blue"), &more), Ok(Write::Replace(map, true)) if map.data == written(7, "blue").data)
+            matches!(replan(&files(7, "blue"), &more), Ok(ConfigMapWrite::Replace(map, true)) if map.data == projected(7, "blue").data)
         );
-        let mut frozen = written(7, "blue");
+        let mut frozen = projected(7, "blue");
         frozen.immutable = Some(true);
         frozen.metadata.uid = Some("u".to_owned());
-        assert!(matches!(again(&files(7, "blue"), &frozen), Ok(Write::Renew(map)) if map.uid().is_none()));
+        assert!(matches!(replan(&files(7, "blue"), &frozen), Ok(ConfigMapWrite::Recreate(map)) if map.uid().is_none()));
     }
 
     #[test]
-    fn another_deletion_policy_is_no_edit_by_hand() {
+    fn deletion_policy_change_is_not_manual_edit() {
         let mut owner = owner("payments");
         owner.metadata.uid = Some("u".to_owned());
         owner.spec.deletion_policy = Some(DeletionPolicy::Delete);
-        let written = plan(&owner, "shop", &files(7, "blue"), Some(&written(7, "blue")));
+        let written = plan_write(&owner, "shop", &files(7, "blue"), Some(&projected(7, "blue")));
         assert!(
-            matches!(&written, Ok(Write::Replace(map, false)) if map.owner_references().len() == 1),
+            matches!(&written, Ok(ConfigMapWrite::Replace(map, false)) if map.owner_references().len() == 1),
             "{written:?}"
         );
     }
 
     #[test]
-    fn one_of_somebody_else_is_left_alone() {
+    fn foreign_config_map_is_not_overwritten() {
         let bare = ConfigMap {
             metadata: ObjectMeta {
                 name: Some("shop".to_owned()),
@@ -272,43 +272,46 @@ mod tests {
             },
             ..ConfigMap::default()
         };
-        let (reason, message) = again(&files(7, "blue"), &bare).expect_err("it is not ours");
+        let (reason, message) = replan(&files(7, "blue"), &bare).expect_err("it is not ours");
         assert_eq!(
             (reason, message.contains("somebody else")),
             ("NameTaken", true),
             "{message}"
         );
-        let others = plan(&owner("orders"), "shop", &files(7, "blue"), Some(&written(7, "blue")));
+        let others = plan_write(&owner("orders"), "shop", &files(7, "blue"), Some(&projected(7, "blue")));
         let (_, message) = others.expect_err("it is of another namespace");
         assert!(message.contains("projection of ConfigNamespace payments"), "{message}");
         // Whoever takes our annotation away does not make it theirs.
-        let mut stripped = by_operator(written(7, "blue"));
+        let mut stripped = managed_by_operator(projected(7, "blue"));
         stripped.annotations_mut().clear();
-        assert!(matches!(again(&files(7, "blue"), &stripped), Ok(Write::Replace(..))));
+        assert!(matches!(
+            replan(&files(7, "blue"), &stripped),
+            Ok(ConfigMapWrite::Replace(..))
+        ));
     }
 
     /// As the API server has it once the operator has written it.
-    fn by_operator(mut map: ConfigMap) -> ConfigMap {
+    fn managed_by_operator(mut map: ConfigMap) -> ConfigMap {
         let entry = json!([{"manager": FIELD_MANAGER, "operation": "Apply"}]);
         map.metadata.managed_fields = serde_json::from_value(entry).expect("managers");
         map
     }
 
     #[test]
-    fn a_projection_never_takes_what_belongs_to_a_cluster_or_the_operator() {
+    fn projection_never_overwrites_cluster_or_operator_config_maps() {
         let refused = |name: &str, present: Option<&ConfigMap>| {
-            let (reason, message) = plan(&owner("payments"), name, &files(7, "blue"), present).expect_err(name);
+            let (reason, message) = plan_write(&owner("payments"), name, &files(7, "blue"), present).expect_err(name);
             assert_eq!(reason, "NameTaken");
             message
         };
         let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "name": "demo", "uid": "c",
             "controller": true});
         let of_cluster = json!({"metadata": {"name": "demo-more", "ownerReferences": [cluster]}});
-        let of_cluster = by_operator(serde_json::from_value(of_cluster).expect("a ConfigMap"));
+        let of_cluster = managed_by_operator(serde_json::from_value(of_cluster).expect("a ConfigMap"));
         let message = refused("demo-more", Some(&of_cluster));
         assert!(message.contains("belongs to ConfmanCluster demo"), "{message}");
         let of_operator = json!({"metadata": {"name": "confman-stamp-keys"}});
-        let of_operator = by_operator(serde_json::from_value(of_operator).expect("a ConfigMap"));
+        let of_operator = managed_by_operator(serde_json::from_value(of_operator).expect("a ConfigMap"));
         refused("confman-stamp-keys", Some(&of_operator));
         // Before the cluster makes its own, there is nothing that says whose it is: nodes would believe what a tenant writes.
         for name in ["demo-service-accounts", "demo-server-ca"] {

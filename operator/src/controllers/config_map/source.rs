@@ -6,24 +6,24 @@ use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 
-use super::plan::Trouble;
+use super::plan::ProjectionFailure;
 use crate::error::Error;
 
 /// The files as the cluster gives them, or why it does not.
-pub(in crate::controllers) async fn files(
+pub(in crate::controllers) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,
-    courier: &OperatorClient,
-) -> Result<Result<Projection, Trouble>, Error> {
-    let Ok(namespace) = translate::path(&object.spec) else {
+    client: &OperatorClient,
+) -> Result<Result<Projection, ProjectionFailure>, Error> {
+    let Ok(namespace) = translate::namespace_path(&object.spec) else {
         return Err(Error::Incomplete("valid path"));
     };
     let query = ProjectionQuery {
         namespace,
-        format: translate::projection::format(projection),
+        format: translate::projection::projection_format(projection),
         effective: projection.effective.unwrap_or(false),
     };
-    match courier.projection(&query).await {
+    match client.projection(&query).await {
         Ok(mut files) => {
             if let Some(name) = projection
                 .file_name
@@ -34,12 +34,12 @@ pub(in crate::controllers) async fn files(
             }
             Ok(Ok(files))
         }
-        Err(error) => refusal(&projection.config_map_name, error).map(Err),
+        Err(error) => classify_error(&projection.config_map_name, error).map(Err),
     }
 }
 
 /// Why the `ConfigMap` `name` stays as it is, unless asking again may help.
-pub(in crate::controllers) fn refusal(name: &str, error: ClientError) -> Result<Trouble, Error> {
+pub(in crate::controllers) fn classify_error(name: &str, error: ClientError) -> Result<ProjectionFailure, Error> {
     let Some(problem) = error.problem().filter(|_| !error.is_transient()) else {
         return Err(Error::node("read the published values")(error));
     };

@@ -7,34 +7,34 @@ use confman_crds::{CONFIG_SET_LABEL, PublishRequest};
 use kube::api::{DeleteParams, PostParams, Preconditions};
 use kube::{Api, Resource as _, ResourceExt as _};
 
-use super::model::{Child, Observed, Plan, Stage};
+use super::model::{EditState, Observed, Plan, RequestRef};
 use crate::error::Error;
-use crate::node_client::verdict::{Verdict, verdict};
+use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::Context;
 
 /// Does it. Returns the keys of requests that were published before they could be withdrawn.
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&OperatorClient>,
+    client: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Vec<String>, Error> {
     let mut published = Vec::new();
-    let Some(courier) = courier else {
+    let Some(client) = client else {
         return Ok(published);
     };
-    let api = context.api::<PublishRequest>(&observed.set.namespace().unwrap_or_default());
-    for child in &plan.withdraw {
-        match withdraw(child, courier).await? {
+    let api = context.namespaced_api::<PublishRequest>(&observed.set.namespace().unwrap_or_default());
+    for request_ref in &plan.withdraw {
+        match withdraw(request_ref, client).await? {
             Some(keys) => published.extend(keys),
-            None => delete(&api, child).await?,
+            None => delete(&api, request_ref).await?,
         }
     }
-    for child in &plan.delete {
-        delete(&api, child).await?;
+    for request_ref in &plan.delete {
+        delete(&api, request_ref).await?;
     }
-    if let (Stage::Create, Some(wanted)) = (&plan.stage, &observed.wanted) {
-        let mut request = wanted.clone();
+    if let (EditState::NeedsRequest, Some(desired)) = (&plan.edit_state, &observed.desired_request) {
+        let mut request = desired.clone();
         request.metadata.owner_references = observed.set.controller_owner_ref(&()).map(|owner| vec![owner]);
         // The UID, since a name may be too long for a label.
         let uid = observed.set.uid().unwrap_or_default();
@@ -46,13 +46,14 @@ pub(super) async fn execute(
 }
 
 /// The keys that the request has changed, if it is published already.
-async fn withdraw(child: &Child, courier: &OperatorClient) -> Result<Option<Vec<String>>, Error> {
+async fn withdraw(request_ref: &RequestRef, client: &OperatorClient) -> Result<Option<Vec<String>>, Error> {
     let command = WithdrawRequest {
-        request_id: RequestId::parse(&child.uid).map_err(|_| Error::Incomplete("usable uid"))?,
+        request_id: RequestId::parse(&request_ref.uid).map_err(|_| Error::Incomplete("usable uid"))?,
         cause: WithdrawCause::ObjectDeleted,
     };
     // A request that the cluster does not know is refused.
-    let Verdict::Accepted(recorded) = verdict(courier.withdraw(&command).await, "withdraw a request")? else {
+    let CommandResult::Accepted(recorded) = classify_response(client.withdraw(&command).await, "withdraw a request")?
+    else {
         return Ok(None);
     };
     let Outcome::Request(request) = recorded.outcome else {
@@ -62,14 +63,14 @@ async fn withdraw(child: &Child, courier: &OperatorClient) -> Result<Option<Vec<
     Ok((request.state == RequestState::Published).then(|| keys.collect()))
 }
 
-async fn delete(api: &Api<PublishRequest>, child: &Child) -> Result<(), Error> {
+async fn delete(api: &Api<PublishRequest>, request_ref: &RequestRef) -> Result<(), Error> {
     let params = DeleteParams::default().preconditions(Preconditions {
-        uid: Some(child.uid.clone()),
+        uid: Some(request_ref.uid.clone()),
         resource_version: None,
     });
-    match api.delete(&child.name, &params).await {
+    match api.delete(&request_ref.name, &params).await {
         Ok(_) => Ok(()),
-        Err(kube::Error::Api(answer)) if [404, 409].contains(&answer.code) => Ok(()),
+        Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => Ok(()),
         Err(error) => Err(Error::kubernetes("delete a PublishRequest")(error)),
     }
 }

@@ -18,7 +18,7 @@ pub(super) struct Observed {
     /// The keys of its spec, or what is wrong with it.
     pub(super) keys: Result<BTreeSet<ConfigKey>, FieldError>,
     /// The request for its last edit, as it should be.
-    pub(super) wanted: Option<PublishRequest>,
+    pub(super) desired_request: Option<PublishRequest>,
     /// That request, if it exists.
     pub(super) current: Option<PublishRequest>,
     /// The request of an earlier edit that the status still names.
@@ -35,7 +35,7 @@ pub(super) struct Observed {
 
 impl Observed {
     /// Whether the spec has a value for `key`.
-    pub(super) fn lists(&self, key: &str) -> bool {
+    pub(super) fn has_key(&self, key: &str) -> bool {
         let (keys, key) = (self.keys.as_ref().ok(), ConfigKey::parse(key).ok());
         keys.zip(key).is_some_and(|(keys, key)| keys.contains(&key))
     }
@@ -43,7 +43,7 @@ impl Observed {
 
 /// Where the last edit stands.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Stage {
+pub(super) enum EditState {
     /// Another object must change first: reason and message.
     Wait(&'static str, String),
     /// Somebody must change this object: reason and message.
@@ -53,18 +53,18 @@ pub(super) enum Stage {
     /// It was live, and these keys have changed since.
     Drifted(Vec<String>),
     /// It would prune these keys, which another `ConfigSet` lists.
-    PrunesClaimed(Vec<String>),
+    PruneConflict(Vec<String>),
     /// Its request is to be created.
-    Create,
+    NeedsRequest,
     /// Its request exists.
     Requested,
     /// Its request has ended unpublished, and is gone.
-    Gone,
+    RequestDeleted,
 }
 
 /// A `PublishRequest` object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Child {
+pub(super) struct RequestRef {
     pub(super) name: String,
     pub(super) uid: String,
 }
@@ -72,35 +72,35 @@ pub(super) struct Child {
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Plan {
-    pub(super) stage: Stage,
+    pub(super) edit_state: EditState,
     /// Open requests that are no longer needed.
-    pub(super) withdraw: BTreeSet<Child>,
+    pub(super) withdraw: BTreeSet<RequestRef>,
     /// Finished requests beyond those that are kept.
-    pub(super) delete: Vec<Child>,
+    pub(super) delete: Vec<RequestRef>,
 }
 
 /// The state of a request; empty until the cluster has it.
-pub(super) fn state(request: &PublishRequest) -> &str {
+pub(super) fn request_state(request: &PublishRequest) -> &str {
     let status = request.status.as_ref();
     status.and_then(|status| status.state.as_deref()).unwrap_or_default()
 }
 
 /// Whether nothing more can happen to a request.
 pub(super) fn is_final(request: &PublishRequest) -> bool {
-    !matches!(state(request), "" | "PendingReview" | "Approved")
+    !matches!(request_state(request), "" | "PendingReview" | "Approved")
 }
 
 /// The keys that a published request has changed.
 pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     match request.status.as_ref().and_then(|status| status.base_versions.as_ref()) {
         Some(changed) => changed.keys().cloned().collect(),
-        None if condition(request, "Ready").is_some_and(|ready| ready.reason == "AlreadyPublished") => Vec::new(),
+        None if find_condition(request, "Ready").is_some_and(|ready| ready.reason == "AlreadyPublished") => Vec::new(),
         None => request.spec.keys().map(str::to_owned).collect(),
     }
 }
 
 /// One condition of a request.
-pub(super) fn condition<'a>(request: &'a PublishRequest, type_: &str) -> Option<&'a Condition> {
+pub(super) fn find_condition<'a>(request: &'a PublishRequest, type_: &str) -> Option<&'a Condition> {
     let mut conditions = request.status.iter().flat_map(|status| &status.conditions);
     conditions.find(|condition| condition.type_ == type_)
 }

@@ -11,45 +11,50 @@ use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Observed, changed_keys, state};
+use super::model::{Observed, changed_keys, request_state};
 use crate::error::{Error, with_causes};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
 use crate::runtime::context::Context;
-use crate::runtime::reach::{self, CLUSTER_UNAVAILABLE, Way};
 
 /// None if the object is gone or going.
 pub(super) async fn observe(
-    seen: &ConfigSetSummary,
+    summary: &ConfigSetSummary,
     context: &Context,
 ) -> Result<Option<(Observed, Option<OperatorClient>)>, Error> {
-    let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
-    let set = context.api::<ConfigSet>(&namespace).get_opt(&name).await;
+    let (namespace, name) = (summary.namespace().unwrap_or_default(), summary.name_any());
+    let set = context.namespaced_api::<ConfigSet>(&namespace).get_opt(&name).await;
     let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
-    let Some(set) = set.filter(|set| set.uid() == seen.uid() && set.meta().deletion_timestamp.is_none()) else {
+    let Some(set) = set.filter(|set| set.uid() == summary.uid() && set.meta().deletion_timestamp.is_none()) else {
         return Ok(None);
     };
-    let wanted = config_set::request(&set);
-    let wanted_name = wanted.as_ref().map(PublishRequest::name_any);
-    let named = set.status.as_ref().and_then(|status| status.request.clone());
-    let previous = read(named.filter(|named| Some(named) != wanted_name.as_ref()), &set, context).await?;
+    let desired_request = config_set::build_request(&set);
+    let desired_name = desired_request.as_ref().map(PublishRequest::name_any);
+    let status_request = set.status.as_ref().and_then(|status| status.request.clone());
+    let previous = get_request(
+        status_request.filter(|status_request| Some(status_request) != desired_name.as_ref()),
+        &set,
+        context,
+    )
+    .await?;
     // Before the live values: those must be at least as new as a request that says it is published.
-    let current = read(wanted_name.clone(), &set, context).await?;
+    let current = get_request(desired_name.clone(), &set, context).await?;
     let mut earlier = context.known.requests.state_filter(|request| {
         let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
-        is_of_set && request.metadata.namespace == set.metadata.namespace && request.metadata.name != wanted_name
+        is_of_set && request.metadata.namespace == set.metadata.namespace && request.metadata.name != desired_name
     });
     earlier.sort_by_key(|request| Reverse((request.creation_timestamp().map(|time| time.0), request.finished_at())));
 
-    let desired = config_set::desired(&set.spec);
-    let way = reach::namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
-    let way = way.and_then(|way| way.needs_version(2, "a ConfigSet"));
-    let live = match (&way, &desired) {
-        (Ok(way), Ok(desired)) => compare((&set, previous.as_ref()), desired, way).await?,
-        (Err(waits), _) => Err(waits.clone()),
+    let desired = config_set::desired_values(&set.spec);
+    let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
+    let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
+    let live = match (&connection, &desired) {
+        (Ok(connection), Ok(desired)) => compare_live_values((&set, previous.as_ref()), desired, connection).await?,
+        (Err(cause), _) => Err(cause.clone()),
         (Ok(_), Err(error)) => Err(("InvalidSpec", error.to_string())),
     };
     let mut claimed = BTreeMap::new();
-    let mut siblings = context.known.sets.state_filter(|other| other.is_sibling_of(seen));
+    let mut siblings = context.known.sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     for other in siblings {
         claimed.extend(other.keys().map(|key| (key.clone(), other.name_any())));
@@ -57,7 +62,7 @@ pub(super) async fn observe(
     let observed = Observed {
         keys: desired.map(|values| values.into_keys().collect()),
         set,
-        wanted,
+        desired_request,
         current,
         previous,
         earlier,
@@ -65,14 +70,18 @@ pub(super) async fn observe(
         claimed,
         now: jiff::Timestamp::now(),
     };
-    Ok(Some((observed, way.ok().map(|way| way.courier))))
+    Ok(Some((observed, connection.ok().map(|connection| connection.client))))
 }
 
-async fn read(name: Option<String>, set: &ConfigSet, context: &Context) -> Result<Option<PublishRequest>, Error> {
+async fn get_request(
+    name: Option<String>,
+    set: &ConfigSet,
+    context: &Context,
+) -> Result<Option<PublishRequest>, Error> {
     let Some(name) = name else {
         return Ok(None);
     };
-    let api = context.api::<PublishRequest>(&set.namespace().unwrap_or_default());
+    let api = context.namespaced_api::<PublishRequest>(&set.namespace().unwrap_or_default());
     let found = api.get_opt(&name).await;
     let found = found.map_err(Error::kubernetes("read the PublishRequest"))?;
     // Anybody can take the name, but only the operator can set the reference.
@@ -80,15 +89,15 @@ async fn read(name: Option<String>, set: &ConfigSet, context: &Context) -> Resul
 }
 
 /// A key that the set has published and no longer lists differs while it is live.
-async fn compare(
+async fn compare_live_values(
     (set, previous): (&ConfigSet, Option<&PublishRequest>),
     desired: &BTreeMap<ConfigKey, ConfigValue>,
-    way: &Way,
+    connection: &ClusterConnection,
 ) -> Result<Result<CompareResponse, (&'static str, String)>, Error> {
     let published = set.status.iter().flat_map(|status| &status.published_keys);
     let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
     let unrecorded = previous
-        .filter(|request| state(request) == "Published")
+        .filter(|request| request_state(request) == "Published")
         .map(changed_keys);
     let unlisted = published
         .chain(deletes)
@@ -97,10 +106,10 @@ async fn compare(
     let mut expected: BTreeMap<_, _> = unlisted.map(|key| (key, None)).collect();
     expected.extend(desired.iter().map(|(key, value)| (key.clone(), Some(value.digest()))));
     let body = CompareValues {
-        namespace: way.path.clone(),
+        namespace: connection.path.clone(),
         expected,
     };
-    match way.courier.compare(&body).await {
+    match connection.client.compare(&body).await {
         Ok(compared) => Ok(Ok(compared)),
         Err(error) if error.is_transient() => Ok(Err((CLUSTER_UNAVAILABLE, with_causes(&error)))),
         Err(error) => Err(Error::node("compare with the live values")(error)),

@@ -5,30 +5,34 @@ use std::collections::BTreeSet;
 use confman_api::ids::ConfigKey;
 use confman_crds::{ConfigSetStatus, PublishRequest};
 use confman_translate::terms::UNDONE;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
-use super::model::{Observed, Plan, Stage, changed_keys, condition, state};
-use crate::runtime::conditions::{self, Wanted};
-use crate::runtime::context::Happened;
+use super::model::{EditState, Observed, Plan, changed_keys, find_condition, request_state};
+use crate::runtime::conditions::{self, ConditionSpec};
+use crate::runtime::context::EventSpec;
 
 /// Keys that a message names.
-const MAX_NAMED: usize = 20;
+const MAX_KEYS_IN_MESSAGE: usize = 20;
 /// Bytes that a message quotes about an undo, so that its advice is not cut off.
 const MAX_UNDO_BYTES: usize = 1024;
 
 /// The status after `plan` was executed, in which `published` keys were found.
-pub(super) fn status(observed: &Observed, plan: &Plan, published: Vec<String>, now: &Time) -> ConfigSetStatus {
-    let (set, stage) = (&observed.set, &plan.stage);
+pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<String>, now: &Time) -> ConfigSetStatus {
+    let (set, edit_state) = (&observed.set, &plan.edit_state);
     let old = set.status.clone().unwrap_or_default();
     let mut next = old.clone();
-    if !matches!(stage, Stage::Wait(..) | Stage::Stall(..)) {
-        let name = observed.wanted.as_ref().map(PublishRequest::name_any);
-        let has_request = *stage == Stage::Create || observed.current.is_some() || old.request == name;
+    if !matches!(edit_state, EditState::Wait(..) | EditState::Stall(..)) {
+        let name = observed.desired_request.as_ref().map(PublishRequest::name_any);
+        let has_request = *edit_state == EditState::NeedsRequest || observed.current.is_some() || old.request == name;
         next.request = name.filter(|_| has_request);
         let last_state = old.request_state.clone().filter(|_| old.request == next.request);
-        let current = observed.current.as_ref().map(state).filter(|state| !state.is_empty());
+        let current = observed
+            .current
+            .as_ref()
+            .map(request_state)
+            .filter(|state| !state.is_empty());
         next.request_state = current.map(str::to_owned).or(last_state);
         let request_status = observed.current.as_ref().and_then(|current| current.status.as_ref());
         next.warnings = request_status.map(|status| status.warnings.clone()).unwrap_or_default();
@@ -40,20 +44,20 @@ pub(super) fn status(observed: &Observed, plan: &Plan, published: Vec<String>, n
         let differing = observed.live.iter().flat_map(|live| &live.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)
-            .filter(|_| *stage != Stage::Live)
+            .filter(|_| *edit_state != EditState::Live)
             .collect();
         next.drifted_keys.retain(|key| differing.contains(key.as_str()));
     }
-    if matches!(stage, Stage::Live | Stage::Drifted(_)) {
+    if matches!(edit_state, EditState::Live | EditState::Drifted(_)) {
         next.published_edit = set.spec.edit.as_ref().map(|edit| edit.requested_by.nonce.clone());
     }
-    if let Stage::Drifted(keys) = stage {
+    if let EditState::Drifted(keys) = edit_state {
         next.drifted_keys.clone_from(keys);
     }
-    let mut wanted = of_stage(observed, stage, &next);
-    wanted.extend(conflict(observed));
+    let mut desired = state_conditions(observed, edit_state, &next);
+    desired.extend(conflict_condition(observed));
     next.observed_generation = set.metadata.generation;
-    next.conditions = conditions::merge(&old.conditions, &wanted, set.metadata.generation, now);
+    next.conditions = conditions::merge(&old.conditions, &desired, set.metadata.generation, now);
     next
 }
 
@@ -61,82 +65,82 @@ fn published_keys(observed: &Observed, old: &ConfigSetStatus, found: Vec<String>
     let live = observed.live.iter().flat_map(|live| &live.differing);
     let live: BTreeSet<&str> = live.map(ConfigKey::as_str).collect();
     let stays =
-        |key: &&String| observed.lists(key) || (live.contains(key.as_str()) && !observed.claimed.contains_key(*key));
+        |key: &&String| observed.has_key(key) || (live.contains(key.as_str()) && !observed.claimed.contains_key(*key));
     let mut keys: BTreeSet<String> = old.published_keys.iter().filter(stays).cloned().collect();
     // Each request once, so that a key that was deleted since does not return.
     let is_recorded = |request: &PublishRequest| {
         old.request == request.metadata.name && old.request_state.as_deref() == Some("Published")
     };
     let requests = observed.previous.iter().chain(&observed.current);
-    for request in requests.filter(|request| state(request) == "Published" && !is_recorded(request)) {
+    for request in requests.filter(|request| request_state(request) == "Published" && !is_recorded(request)) {
         keys.extend(changed_keys(request));
     }
     keys.extend(found);
     keys.into_iter().collect()
 }
 
-fn of_stage(observed: &Observed, stage: &Stage, status: &ConfigSetStatus) -> Vec<Wanted> {
+fn state_conditions(observed: &Observed, edit_state: &EditState, status: &ConfigSetStatus) -> Vec<ConditionSpec> {
     let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
     let resubmit = format!("edit the values, or run: kubectl confman -n {namespace} resubmit {name}");
     let request = status.request.as_deref().unwrap_or_default();
     let submitting = || conditions::reconciling("Submitting", format!("request {request} is being submitted"));
-    match (stage, &observed.current) {
-        (Stage::Wait(reason, message), _) => conditions::reconciling(reason, message),
-        (Stage::Stall(reason, message), _) => conditions::stalled(reason, message),
-        (Stage::Live, _) => conditions::ready("Published", "the live values equal the spec"),
-        (Stage::PrunesClaimed(keys), _) => {
-            let keys = named(keys.iter().cloned());
+    match (edit_state, &observed.current) {
+        (EditState::Wait(reason, message), _) => conditions::reconciling(reason, message),
+        (EditState::Stall(reason, message), _) => conditions::stalled(reason, message),
+        (EditState::Live, _) => conditions::ready("Published", "the live values equal the spec"),
+        (EditState::PruneConflict(keys), _) => {
+            let keys = format_key_list(keys.iter().cloned());
             let message = format!(
                 "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit}"
             );
             conditions::stalled("PrunesClaimedKey", message)
         }
-        (Stage::Drifted(keys), Some(current))
-            if let Some(undone) = condition(current, "Stalled").filter(|stalled| stalled.reason == UNDONE) =>
+        (EditState::Drifted(keys), Some(current))
+            if let Some(undone) = find_condition(current, "Stalled").filter(|stalled| stalled.reason == UNDONE) =>
         {
             let message = format!(
                 "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit}",
-                cut(&undone.message, MAX_UNDO_BYTES),
-                named(keys.iter().cloned())
+                truncate(&undone.message, MAX_UNDO_BYTES),
+                format_key_list(keys.iter().cloned())
             );
-            drifted(UNDONE, message)
+            drifted_conditions(UNDONE, message)
         }
-        (Stage::Drifted(keys), _) if !keys.iter().any(|key| observed.lists(key)) => {
+        (EditState::Drifted(keys), _) if !keys.iter().any(|key| observed.has_key(key)) => {
             let message = format!(
                 "still live, but not in the spec: {}. To prune, {resubmit}",
-                named(keys.iter().cloned())
+                format_key_list(keys.iter().cloned())
             );
             conditions::stalled("NotPruned", message)
         }
-        (Stage::Drifted(keys), _) => {
+        (EditState::Drifted(keys), _) => {
             let message = format!(
                 "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit}",
-                named(keys.iter().cloned())
+                format_key_list(keys.iter().cloned())
             );
-            drifted("ChangedElsewhere", message)
+            drifted_conditions("ChangedElsewhere", message)
         }
-        (Stage::Create, _) | (Stage::Requested, None) => submitting(),
-        (Stage::Gone, _) => {
+        (EditState::NeedsRequest, _) | (EditState::Requested, None) => submitting(),
+        (EditState::RequestDeleted, _) => {
             let last = status.request_state.as_deref();
             let reason = last.filter(|last| ["Rejected", "Superseded"].contains(last));
             let message = format!("request {request} is gone and was not published; {resubmit}");
             conditions::stalled(reason.unwrap_or("Withdrawn"), message)
         }
-        (Stage::Requested, Some(current)) => of_request(current, &resubmit).unwrap_or_else(submitting),
+        (EditState::Requested, Some(current)) => request_conditions(current, &resubmit).unwrap_or_else(submitting),
     }
 }
 
-fn drifted(cause: &str, message: String) -> Vec<Wanted> {
-    let mut wanted = conditions::stalled("Drifted", &message);
-    wanted.push(Wanted::new("Drifted", "True", cause, message));
-    wanted
+fn drifted_conditions(cause: &str, message: String) -> Vec<ConditionSpec> {
+    let mut desired = conditions::stalled("Drifted", &message);
+    desired.push(ConditionSpec::new("Drifted", "True", cause, message));
+    desired
 }
 
-fn of_request(request: &PublishRequest, resubmit: &str) -> Option<Vec<Wanted>> {
+fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<ConditionSpec>> {
     let about = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
-    let approved = condition(request, "Approved");
+    let approved = find_condition(request, "Approved");
     let outdated = approved.filter(|approved| approved.reason == "Outdated");
-    if let Some(stalled) = condition(request, "Stalled").or(outdated) {
+    if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
         let violations = request.status.iter().flat_map(|status| &status.violations);
         let violations: Vec<_> = violations.map(|it| format!("{}: {}", it.pointer, it.message)).collect();
         let message = [format!("{}. To try again, {resubmit}", about(stalled))]
@@ -148,26 +152,27 @@ fn of_request(request: &PublishRequest, resubmit: &str) -> Option<Vec<Wanted>> {
         ));
     }
     let Some(approved) = approved else {
-        return condition(request, "Reconciling").map(|waits| conditions::reconciling(&waits.reason, about(waits)));
+        return find_condition(request, "Reconciling")
+            .map(|reconciling| conditions::reconciling(&reconciling.reason, about(reconciling)));
     };
     // Waiting for people is not `Reconciling`.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
     Some(vec![
-        Wanted::new("Ready", "False", &approved.reason, about(approved)),
-        Wanted::new("Approved", status, &approved.reason, about(approved)),
+        ConditionSpec::new("Ready", "False", &approved.reason, about(approved)),
+        ConditionSpec::new("Approved", status, &approved.reason, about(approved)),
     ])
 }
 
-fn conflict(observed: &Observed) -> Option<Wanted> {
+fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     let keys = observed.keys.iter().flatten();
     let shared = keys.filter_map(|key| Some(format!("{key} (in {})", observed.claimed.get(key.as_str())?)));
-    let shared = Some(named(shared)).filter(|shared| !shared.is_empty())?;
+    let shared = Some(format_key_list(shared)).filter(|shared| !shared.is_empty())?;
     let message = format!("other ConfigSets list these keys too: {shared}. Remove each from all but one");
-    Some(Wanted::new("Conflict", "True", "KeyClaimedTwice", message))
+    Some(ConditionSpec::new("Conflict", "True", "KeyClaimedTwice", message))
 }
 
-fn named(mut keys: impl Iterator<Item = String>) -> String {
-    let first: Vec<_> = keys.by_ref().take(MAX_NAMED).collect();
+fn format_key_list(mut keys: impl Iterator<Item = String>) -> String {
+    let first: Vec<_> = keys.by_ref().take(MAX_KEYS_IN_MESSAGE).collect();
     match keys.count() {
         0 => first.join(", "),
         more => format!("{} and {more} more", first.join(", ")),
@@ -175,18 +180,18 @@ fn named(mut keys: impl Iterator<Item = String>) -> String {
 }
 
 /// The Event for a new conflict or undo, or else for a new reason of `Ready`.
-pub(super) fn event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus) -> Option<Happened> {
+pub(super) fn status_event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus) -> Option<EventSpec> {
     let is_new = |found: &&Condition| {
         let mut before = old.iter().flat_map(|old| &old.conditions);
         !before.any(|before| before.type_ == found.type_ && before.reason == found.reason)
     };
     let changed = |type_: &str| new.conditions.iter().filter(is_new).find(|found| found.type_ == type_);
     let undone = changed("Drifted").filter(|drifted| drifted.reason == UNDONE);
-    let told = changed("Conflict").or(undone).or_else(|| changed("Ready"))?;
-    Some(Happened {
-        is_warning: told.type_ == "Conflict" || conditions::is_true(&new.conditions, "Stalled"),
-        reason: told.reason.clone(),
+    let reported = changed("Conflict").or(undone).or_else(|| changed("Ready"))?;
+    Some(EventSpec {
+        is_warning: reported.type_ == "Conflict" || conditions::is_true(&new.conditions, "Stalled"),
+        reason: reported.reason.clone(),
         action: format!("Reconcile generation {}", new.observed_generation.unwrap_or_default()),
-        note: told.message.clone(),
+        note: reported.message.clone(),
     })
 }

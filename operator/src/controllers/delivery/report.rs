@@ -5,24 +5,26 @@ use confman_crds::{
     WorkloadStatus,
 };
 
-use crate::rollout_phase::{describe, good_revision, is_baking, rollout_blockers, rollout_failures, watch_blockers};
-use crate::runtime::conditions::{DeliveryReason as Reason, Wanted};
+use crate::rollout_phase::{
+    describe_workload, is_baking, last_good_revision, rollout_blockers, rollout_failures, watch_blockers,
+};
+use crate::runtime::conditions::{ConditionSpec, DeliveryReason as Reason};
 
-const UNPROJECTED: &str = "no projected value changed, so nothing was restarted";
-const WITHHELD: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
-const PARTLY_WITHHELD: &str = "some of its keys are secrets, which no ConfigMap holds";
-const REPLACED: &str = "a later publish replaced it before its rollout had finished";
-const RESTORED: &str = "it has returned to the last good values";
+const UNPROJECTED_MESSAGE: &str = "no projected value changed, so nothing was restarted";
+const WITHHELD_MESSAGE: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
+const PARTLY_WITHHELD_MESSAGE: &str = "some of its keys are secrets, which no ConfigMap holds";
+const REPLACED_MESSAGE: &str = "a later publish replaced it before its rollout had finished";
+const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 
 /// How far a change has come.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Report {
+pub(crate) struct DeliveryReport {
     pub(crate) reason: Reason,
     pub(crate) message: String,
     pub(crate) workloads: Vec<Delivery>,
 }
 
-impl Report {
+impl DeliveryReport {
     pub(super) fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,
@@ -31,23 +33,23 @@ impl Report {
         }
     }
 
-    pub(crate) fn condition(&self) -> Wanted {
+    pub(crate) fn condition(&self) -> ConditionSpec {
         let status = if self.reason.is_delivered() { "True" } else { "False" };
-        Wanted::new(DELIVERED, status, self.reason.into(), &self.message)
+        ConditionSpec::new(DELIVERED, status, self.reason.into(), &self.message)
     }
 }
 
 /// A published request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Change {
+pub(crate) struct PublishedChange {
     /// Log index at which its values were written.
     pub(crate) revision: i64,
-    pub(crate) origin: Origin,
+    pub(crate) origin: ValueOrigin,
 }
 
 /// Who wrote the values of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub(crate) enum ValueOrigin {
     Own,
     /// An earlier request did, and they are still live.
     Earlier,
@@ -55,27 +57,27 @@ pub(crate) enum Origin {
     EarlierAndReplaced,
 }
 
-impl Change {
+impl PublishedChange {
     fn is_replaced(self, replaced: &[i64], is_finished: bool) -> bool {
         match self.origin {
-            Origin::Own => replaced.contains(&self.revision),
-            Origin::Earlier => false,
-            Origin::EarlierAndReplaced => !is_finished || replaced.contains(&self.revision),
+            ValueOrigin::Own => replaced.contains(&self.revision),
+            ValueOrigin::Earlier => false,
+            ValueOrigin::EarlierAndReplaced => !is_finished || replaced.contains(&self.revision),
         }
     }
 }
 
 /// How far the newest content of each rollout, and the watch, have come; none without any.
-pub(crate) fn of_namespace(status: &ConfigNamespaceStatus) -> Option<Report> {
+pub(crate) fn namespace_report(status: &ConfigNamespaceStatus) -> Option<DeliveryReport> {
     summarise(status, None)
 }
 
 /// How far `change` has come; none if there is neither a rollout nor a watch that began before it.
-pub(crate) fn of_change(status: &ConfigNamespaceStatus, change: Change) -> Option<Report> {
+pub(crate) fn change_report(status: &ConfigNamespaceStatus, change: PublishedChange) -> Option<DeliveryReport> {
     summarise(status, Some(change))
 }
 
-fn summarise(status: &ConfigNamespaceStatus, change: Option<Change>) -> Option<Report> {
+fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) -> Option<DeliveryReport> {
     let mut findings = Findings::default();
     for rollout in &status.rollouts {
         findings.add_rollout(rollout, change);
@@ -84,13 +86,13 @@ fn summarise(status: &ConfigNamespaceStatus, change: Option<Change>) -> Option<R
         findings.add_watch(watch, change);
     }
     let reason = findings.all.iter().map(|(reason, _)| *reason).max()?;
-    let is_told = |found: Reason| found == reason || (found == Reason::Delivered && reason != Reason::Replaced);
+    let is_reported = |found: Reason| found == reason || (found == Reason::Delivered && reason != Reason::Replaced);
     // The worst first, and then where the change has arrived.
     findings.all.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
-    let told = findings.all.iter().filter(|(found, _)| is_told(*found));
-    let mut messages: Vec<_> = told.map(|(_, message)| message.as_str()).collect();
+    let reported = findings.all.iter().filter(|(found, _)| is_reported(*found));
+    let mut messages: Vec<_> = reported.map(|(_, message)| message.as_str()).collect();
     messages.dedup();
-    Some(Report {
+    Some(DeliveryReport {
         reason,
         message: messages.join("; "),
         workloads: findings.workloads,
@@ -111,31 +113,31 @@ impl Findings {
         }
     }
 
-    fn note(&mut self, reason: Reason, message: &str) {
+    fn add_message(&mut self, reason: Reason, message: &str) {
         self.all.push((reason, message.to_owned()));
     }
 
-    fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<Change>) {
+    fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<PublishedChange>) {
         let is_among = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
-        let is_finished = change.is_some_and(|change| change.revision <= good_revision(rollout));
+        let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout));
         if is_among(&rollout.withheld) {
-            return self.note(Reason::NotProjected, WITHHELD);
+            return self.add_message(Reason::NotProjected, WITHHELD_MESSAGE);
         }
         if change.is_some_and(|change| change.is_replaced(&rollout.replaced, is_finished)) {
-            return self.note(Reason::Replaced, REPLACED);
+            return self.add_message(Reason::Replaced, REPLACED_MESSAGE);
         }
         if is_finished && is_among(&rollout.unprojected) {
-            return self.note(Reason::Delivered, UNPROJECTED);
+            return self.add_message(Reason::Delivered, UNPROJECTED_MESSAGE);
         }
         let is_queued = change.is_some_and(|change| rollout.revision < change.revision);
-        let mut shown = Vec::new();
+        let mut stage_workloads = Vec::new();
         for stage in &rollout.stages {
             let workloads = stage.workloads.iter().map(|workload| match (is_finished, is_queued) {
-                (true, _) => finished(workload),
-                (_, true) => waiting(workload),
-                (false, false) => in_stage(rollout, stage, workload),
+                (true, _) => as_delivered(workload),
+                (_, true) => as_waiting(workload),
+                (false, false) => for_current_content(rollout, stage, workload),
             });
-            shown.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
+            stage_workloads.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
         }
         if !is_finished {
             self.add(Reason::RolloutBlocked, "", rollout.blocked.clone());
@@ -145,7 +147,7 @@ impl Findings {
             self.add(Reason::RolloutBlocked, "", rollout_blockers(rollout));
         }
         if is_among(&rollout.partly_withheld) {
-            self.note(Reason::PartlyProjected, PARTLY_WITHHELD);
+            self.add_message(Reason::PartlyProjected, PARTLY_WITHHELD_MESSAGE);
         }
         // Stages remember only the newest rollout.
         if change.is_none() || is_among(&rollout.changes) {
@@ -157,30 +159,30 @@ impl Findings {
             );
             self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads));
         }
-        let watched = if is_baking(rollout) {
+        let monitoring_reason = if is_baking(rollout) {
             Reason::Baking
         } else {
             Reason::Soaking
         };
-        self.add_workloads(shown, watched);
+        self.add_workloads(stage_workloads, monitoring_reason);
     }
 
-    fn add_watch(&mut self, watch: &WatchProgress, change: Option<Change>) {
-        if change.is_some_and(|change| change.revision <= watch.first_revision && change.origin == Origin::Own) {
+    fn add_watch(&mut self, watch: &WatchProgress, change: Option<PublishedChange>) {
+        if change.is_some_and(|change| change.revision <= watch.first_revision && change.origin == ValueOrigin::Own) {
             return;
         }
         let revision = change.map_or(watch.revision, |change| change.revision);
         let is_finished = revision <= watch.delivered_revision;
         if change.is_some_and(|change| change.is_replaced(&watch.replaced, is_finished)) {
-            return self.note(Reason::Replaced, REPLACED);
+            return self.add_message(Reason::Replaced, REPLACED_MESSAGE);
         }
         let is_current = change.is_none() || (!is_finished && revision <= watch.revision);
-        let shown = watch.workloads.iter().map(|workload| match (is_current, is_finished) {
+        let workloads = watch.workloads.iter().map(|workload| match (is_current, is_finished) {
             (true, _) => workload.clone(),
-            (false, true) => finished(workload),
-            (false, false) => waiting(workload),
+            (false, true) => as_delivered(workload),
+            (false, false) => as_waiting(workload),
         });
-        self.add_workloads(shown.map(|workload| ("watch", workload)).collect(), Reason::Baking);
+        self.add_workloads(workloads.map(|workload| ("watch", workload)).collect(), Reason::Baking);
         if is_current {
             self.add(Reason::RolloutFailed, "", watch.failure.clone());
             self.add(Reason::RolloutBlocked, "", watch_blockers(watch));
@@ -189,12 +191,12 @@ impl Findings {
             self.add_crash_loops(&watch.workloads);
         }
         if !watch.workloads.is_empty() && watch.workloads.iter().all(|workload| workload.desired == 0) {
-            self.note(Reason::Untested, "no watched workload has a pod");
+            self.add_message(Reason::Untested, "no watched workload has a pod");
         }
         match (is_finished, is_current) {
-            (true, _) if watch.workloads.is_empty() => self.note(Reason::Delivered, "no check has failed"),
-            (false, true) => self.note(Reason::Baking, "watching until the bake ends"),
-            (false, false) => self.note(Reason::Queued, "waiting for its turn"),
+            (true, _) if watch.workloads.is_empty() => self.add_message(Reason::Delivered, "no check has failed"),
+            (false, true) => self.add_message(Reason::Baking, "watching until the bake ends"),
+            (false, false) => self.add_message(Reason::Queued, "waiting for its turn"),
             (true, _) => {}
         }
     }
@@ -212,21 +214,21 @@ impl Findings {
     }
 
     /// `watched` is the reason while pods have the change and are still watched.
-    fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, watched: Reason) {
+    fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, monitoring_reason: Reason) {
         let in_state = |state| {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
-            found.map(|(_, workload)| describe(workload))
+            found.map(|(_, workload)| describe_workload(workload))
         };
-        let (unready, waiting_for, watching) = if watched == Reason::Baking {
-            (watched, "waiting for ", "baking in ")
+        let (unready, waiting_for, watching) = if monitoring_reason == Reason::Baking {
+            (monitoring_reason, "waiting for ", "baking in ")
         } else {
             (Reason::RollingOut, "restarting ", "soaking in ")
         };
         self.add(unready, waiting_for, in_state(State::RollingOut));
-        self.add(watched, watching, in_state(State::Soaking));
+        self.add(monitoring_reason, watching, in_state(State::Soaking));
         self.add(Reason::Delivered, "delivered to ", in_state(State::Delivered));
         if in_state(State::Waiting).next().is_some() {
-            self.note(Reason::Queued, "waiting for its turn");
+            self.add_message(Reason::Queued, "waiting for its turn");
         }
         self.workloads
             .extend(workloads.into_iter().map(|(stage, workload)| Delivery {
@@ -241,7 +243,7 @@ impl Findings {
     }
 }
 
-fn with(workload: &WorkloadStatus, state: State, updated: i32, message: Option<String>) -> WorkloadStatus {
+fn with_state(workload: &WorkloadStatus, state: State, updated: i32, message: Option<String>) -> WorkloadStatus {
     WorkloadStatus {
         state,
         updated,
@@ -251,27 +253,29 @@ fn with(workload: &WorkloadStatus, state: State, updated: i32, message: Option<S
 }
 
 /// `workload` for a change whose rollout is over, whatever a later one does to it.
-fn finished(workload: &WorkloadStatus) -> WorkloadStatus {
+fn as_delivered(workload: &WorkloadStatus) -> WorkloadStatus {
     let message = workload.message.clone().filter(|_| workload.desired == 0);
-    with(workload, State::Delivered, workload.desired, message)
+    with_state(workload, State::Delivered, workload.desired, message)
 }
 
-fn waiting(workload: &WorkloadStatus) -> WorkloadStatus {
-    with(workload, State::Waiting, 0, None)
+fn as_waiting(workload: &WorkloadStatus) -> WorkloadStatus {
+    with_state(workload, State::Waiting, 0, None)
 }
 
 /// `workload` for the content that is being rolled out.
-fn in_stage(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
+fn for_current_content(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
     if stage.digest != rollout.digest {
         return match stage.failure {
-            Some(_) if stage.restart.is_none() => with(workload, State::Failed, 0, Some(RESTORED.to_owned())),
-            Some(_) => with(
+            Some(_) if stage.restart.is_none() => {
+                with_state(workload, State::Failed, 0, Some(RESTORED_MESSAGE.to_owned()))
+            }
+            Some(_) => with_state(
                 workload,
                 State::Failed,
                 0,
                 Some("it returns to the last good values".to_owned()),
             ),
-            None => waiting(workload),
+            None => as_waiting(workload),
         };
     }
     match workload.state {

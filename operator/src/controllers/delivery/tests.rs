@@ -12,7 +12,7 @@ use super::*;
 const TIME: &str = "2026-01-01T00:00:00Z";
 
 /// Revision 5 has finished its rollout, and 7 is in the canary.
-fn namespace(state: &str, message: Option<&str>) -> ConfigNamespaceStatus {
+fn status_in_canary(state: &str, message: Option<&str>) -> ConfigNamespaceStatus {
     let workload = |name, state, message| json!([{"kind": "Deployment", "name": name, "state": state, "updated": 2, "desired": 2, "message": message}]);
     let failure = (state == "Failed").then_some("stage canary failed");
     let stages = json!([
@@ -26,8 +26,8 @@ fn namespace(state: &str, message: Option<&str>) -> ConfigNamespaceStatus {
 }
 
 /// Revision 7 has finished its rollout too.
-fn finished() -> ConfigNamespaceStatus {
-    let mut status = namespace("Delivered", None);
+fn status_rolled_out() -> ConfigNamespaceStatus {
+    let mut status = status_in_canary("Delivered", None);
     let rollout = &mut status.rollouts[0];
     rollout.last_good = serde_json::from_value(json!({"digest": "b", "revision": 7})).expect("content");
     for stage in &mut rollout.stages {
@@ -36,17 +36,17 @@ fn finished() -> ConfigNamespaceStatus {
     status
 }
 
-fn report(revision: i64, origin: Origin, status: &ConfigNamespaceStatus) -> Option<Report> {
-    of_request(Some(Change { revision, origin }), "shop", status, None)
+fn report(revision: i64, origin: ValueOrigin, status: &ConfigNamespaceStatus) -> Option<DeliveryReport> {
+    request_report(Some(PublishedChange { revision, origin }), "shop", status, None)
 }
 
 fn reason(revision: i64, mut status: ConfigNamespaceStatus, edit: fn(&mut RolloutStatus)) -> Reason {
     edit(&mut status.rollouts[0]);
-    report(revision, Origin::Own, &status).expect("a report").reason
+    report(revision, ValueOrigin::Own, &status).expect("a report").reason
 }
 
 #[test]
-fn a_change_reports_its_own_rollout_only() {
+fn change_reports_only_its_own_rollout() {
     for (revision, state, message, expected) in [
         (3, "Soaking", None, None),
         (
@@ -86,21 +86,21 @@ fn a_change_reports_its_own_rollout_only() {
             Some("Queued [Waiting, Waiting]: waiting for its turn"),
         ),
     ] {
-        let said = report(revision, Origin::Own, &namespace(state, message)).map(|report| {
+        let summary = report(revision, ValueOrigin::Own, &status_in_canary(state, message)).map(|report| {
             let states: Vec<_> = report.workloads.iter().map(|workload| workload.state).collect();
             format!("{:?} {states:?}: {}", report.reason, report.message)
         });
-        assert_eq!(said.as_deref(), expected);
+        assert_eq!(summary.as_deref(), expected);
     }
 }
 
 #[test]
-fn only_trouble_of_its_own_projection_blocks_a_change() {
+fn only_failure_of_own_projection_blocks_change() {
     let projected = |reason: &str| {
         let condition = json!([{"type": "Projected", "status": "False", "reason": reason, "message": "", "lastTransitionTime": TIME}]);
         ConfigNamespaceStatus {
             conditions: serde_json::from_value(condition).expect("conditions"),
-            ..namespace("Soaking", None)
+            ..status_in_canary("Soaking", None)
         }
     };
     assert_eq!(reason(7, projected("NameTaken"), |_| ()), Reason::Soaking);
@@ -111,15 +111,24 @@ fn only_trouble_of_its_own_projection_blocks_a_change() {
 }
 
 #[test]
-fn a_change_that_no_pod_got_is_not_reported_as_running_in_them() {
-    assert_eq!(reason(6, finished(), |it| it.replaced = vec![6]), Reason::Replaced);
-    assert_eq!(reason(6, finished(), |it| it.withheld = vec![6]), Reason::NotProjected);
+fn change_never_given_to_pods_is_not_reported_running() {
+    assert_eq!(
+        reason(6, status_rolled_out(), |it| it.replaced = vec![6]),
+        Reason::Replaced
+    );
+    assert_eq!(
+        reason(6, status_rolled_out(), |it| it.withheld = vec![6]),
+        Reason::NotProjected
+    );
     let with_secret = |it: &mut RolloutStatus| it.partly_withheld = vec![7];
-    assert_eq!(reason(7, finished(), with_secret), Reason::PartlyProjected);
-    assert_eq!(reason(7, namespace("Soaking", None), with_secret), Reason::Soaking);
-    let mut status = finished();
+    assert_eq!(reason(7, status_rolled_out(), with_secret), Reason::PartlyProjected);
+    assert_eq!(
+        reason(7, status_in_canary("Soaking", None), with_secret),
+        Reason::Soaking
+    );
+    let mut status = status_rolled_out();
     status.rollouts[0].unprojected = vec![6];
-    let unprojected = report(6, Origin::Own, &status).expect("a report");
+    let unprojected = report(6, ValueOrigin::Own, &status).expect("a report");
     assert_eq!(
         (unprojected.reason, unprojected.workloads),
         (Reason::Delivered, Vec::new())
@@ -127,15 +136,15 @@ fn a_change_that_no_pod_got_is_not_reported_as_running_in_them() {
 }
 
 #[test]
-fn a_retry_is_replaced_with_the_change_that_it_repeats() {
-    let mut status = finished();
+fn retry_is_replaced_along_with_original_change() {
+    let mut status = status_rolled_out();
     status.rollouts[0].replaced = vec![6];
     for (revision, origin, expected) in [
-        (6, Origin::EarlierAndReplaced, Reason::Replaced),
-        (i64::MAX, Origin::EarlierAndReplaced, Reason::Replaced),
-        (6, Origin::Earlier, Reason::Delivered),
-        (5, Origin::EarlierAndReplaced, Reason::Delivered),
-        (3, Origin::Earlier, Reason::Delivered),
+        (6, ValueOrigin::EarlierAndReplaced, Reason::Replaced),
+        (i64::MAX, ValueOrigin::EarlierAndReplaced, Reason::Replaced),
+        (6, ValueOrigin::Earlier, Reason::Delivered),
+        (5, ValueOrigin::EarlierAndReplaced, Reason::Delivered),
+        (3, ValueOrigin::Earlier, Reason::Delivered),
     ] {
         let reason = report(revision, origin, &status).map(|report| report.reason);
         assert_eq!(reason, Some(expected), "{revision} {origin:?}");
@@ -143,12 +152,12 @@ fn a_retry_is_replaced_with_the_change_that_it_repeats() {
 }
 
 #[test]
-fn a_crash_loop_after_the_bake_takes_back_delivered_until_it_ends() {
-    let (healthy, mut crashing) = (finished(), finished());
+fn crash_loop_after_bake_suspends_delivered() {
+    let (healthy, mut crashing) = (status_rolled_out(), status_rolled_out());
     crashing.rollouts[0].stages[1].workloads[0].crash_loop = Some("pod p: crash-looping".to_owned());
-    let change = Change {
+    let change = PublishedChange {
         revision: 7,
-        origin: Origin::Own,
+        origin: ValueOrigin::Own,
     };
     let mut stored = None;
     for (status, expected) in [
@@ -156,25 +165,25 @@ fn a_crash_loop_after_the_bake_takes_back_delivered_until_it_ends() {
         (&crashing, Reason::CrashLooping),
         (&healthy, Reason::Delivered),
     ] {
-        stored = of_request(Some(change), "shop", status, stored);
+        stored = request_report(Some(change), "shop", status, stored);
         assert_eq!(stored.as_ref().map(|report| report.reason), Some(expected));
     }
 }
 
 #[test]
-fn a_config_set_whose_edit_waits_is_not_delivered() {
+fn config_set_with_waiting_edit_is_not_delivered() {
     let status = |generation: i64| -> ConfigSetStatus {
         let status = json!({"request": "shop-1", "observedGeneration": generation, "conditions": [{"type": DELIVERED,
             "status": "True", "reason": DELIVERED, "message": "", "lastTransitionTime": TIME}]});
         serde_json::from_value(status).expect("a status")
     };
-    assert!(kept(&status(1), &status(1)).is_some());
-    assert_eq!(kept(&status(1), &status(2)), None);
+    assert!(final_report_for_same_edit(&status(1), &status(1)).is_some());
+    assert_eq!(final_report_for_same_edit(&status(1), &status(2)), None);
 }
 
 /// Argo CD and Flux evaluate these with the rules in `manifests/gitops`: `make gitops`.
 #[test]
-fn the_committed_rollout_conditions_for_gitops_tools_are_current() {
+fn committed_gitops_rollout_conditions_snapshot_is_current() {
     let at = Time(jiff::Timestamp::UNIX_EPOCH);
     let conditions_of = |reason: Reason| -> (&str, Value) {
         let mut status = ConfigSetStatus {
@@ -182,7 +191,11 @@ fn the_committed_rollout_conditions_for_gitops_tools_are_current() {
             conditions: conditions::merge(&[], &conditions::ready("Published", "it is live"), Some(1), &at),
             ..ConfigSetStatus::default()
         };
-        show(Some(Report::new(reason, "details of the rollout")), &[], &mut status);
+        apply_report(
+            Some(DeliveryReport::new(reason, "details of the rollout")),
+            &[],
+            &mut status,
+        );
         assert_eq!(
             conditions::is_true(&status.conditions, "Stalled"),
             reason.needs_attention()
@@ -194,8 +207,8 @@ fn the_committed_rollout_conditions_for_gitops_tools_are_current() {
     };
     let reasons = Reason::VARIANTS.iter().filter(|reason| **reason != Reason::Undone);
     let all: BTreeMap<_, _> = reasons.copied().map(conditions_of).collect();
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
-    insta::with_settings!({snapshot_path => folder, prepend_module_to_snapshot => false}, {
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+    insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("rollouts", all);
     });
 }

@@ -4,57 +4,57 @@ use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::Outcome;
 use confman_crds::{ConfigNamespaceSpec, Workflow};
 
-use super::model::{Done, Observed, Plan};
+use super::model::{DeclareResult, Observed, Plan};
 use crate::error::Error;
-use crate::names::Names;
-use crate::node_client::verdict::{Verdict, verdict};
+use crate::names::ClusterNames;
+use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::runtime::connect;
 use crate::runtime::context::Context;
-use crate::runtime::reach;
-use crate::runtime::signing::Signing;
+use crate::runtime::signing::StampSigner;
 
 /// Does it.
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&OperatorClient>,
+    client: Option<&OperatorClient>,
     context: &Context,
-) -> Result<Done, Error> {
-    let (Plan::Declare(releases, command), Some(courier)) = (plan, courier) else {
-        return Ok(Done::Nothing);
+) -> Result<DeclareResult, Error> {
+    let (Plan::Declare(releases, command), Some(client)) = (plan, client) else {
+        return Ok(DeclareResult::NotSent);
     };
-    if let Some((version, field)) = newest_field(&observed.object.spec)
+    if let Some((version, field)) = required_version(&observed.object.spec)
         && let Some((reason, message)) =
-            reach::lacks_version(context, &Names::referred_to_by(&observed.object), version, field).await?
+            connect::check_version(context, &ClusterNames::referred_to_by(&observed.object), version, field).await?
     {
-        return Ok(Done::Refused(reason.to_owned(), message));
+        return Ok(DeclareResult::Rejected(reason.to_owned(), message));
     }
     let mut command = command.clone();
-    let signing = Signing::of(&observed.object, courier, context);
-    if let Verdict::Refused(reason, message) = signing.sign(&mut command.governance).await? {
-        return Ok(Done::Refused(reason, message));
+    let signer = StampSigner::new(&observed.object, client, context);
+    if let CommandResult::Refused(reason, message) = signer.sign(&mut command.governance).await? {
+        return Ok(DeclareResult::Rejected(reason, message));
     }
     for release in releases {
-        let answer = courier.release_namespace(release).await;
-        if let Verdict::Refused(reason, message) = verdict(answer, "release a path")? {
-            return Ok(Done::Refused(reason, message));
+        let response = client.release_namespace(release).await;
+        if let CommandResult::Refused(reason, message) = classify_response(response, "release a path")? {
+            return Ok(DeclareResult::Rejected(reason, message));
         }
     }
-    let recorded = match verdict(courier.declare_namespace(&command).await, "declare the namespace")? {
-        Verdict::Refused(reason, message) => return Ok(Done::Refused(reason, message)),
-        Verdict::Accepted(recorded) => recorded,
+    let recorded = match classify_response(client.declare_namespace(&command).await, "declare the namespace")? {
+        CommandResult::Refused(reason, message) => return Ok(DeclareResult::Rejected(reason, message)),
+        CommandResult::Accepted(recorded) => recorded,
     };
     if let Outcome::GovernancePending { path: _, request_id } = &recorded.outcome {
-        return Ok(Done::Pending(request_id.to_string()));
+        return Ok(DeclareResult::Pending(request_id.to_string()));
     }
     let Outcome::NamespaceDeclared { path: _, revision } = recorded.outcome else {
-        let answer = ClientError::OutcomeUnknown(format!("a declaration came to {:?}", recorded.outcome));
-        return Err(Error::node("declare the namespace")(answer));
+        let response = ClientError::OutcomeUnknown(format!("a declaration came to {:?}", recorded.outcome));
+        return Err(Error::node("declare the namespace")(response));
     };
-    Ok(Done::Declared(revision))
+    Ok(DeclareResult::Declared(revision))
 }
 
 /// The field that needs the highest cluster version, with that version: older nodes cannot even parse it.
-fn newest_field(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
+fn required_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
     let has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
     let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn newest_field_needs_the_version_that_the_nodes_require() {
+    fn required_version_matches_what_nodes_require() {
         let hook =
             json!({"name": "chat", "url": "https://example.com/", "secretRef": {"name": "chat"}, "values": false});
         for (mut spec, field) in [
@@ -117,8 +117,10 @@ mod tests {
         ] {
             (spec["clusterRef"], spec["path"]) = (json!({"name": "demo"}), Value::from("/a"));
             let spec: ConfigNamespaceSpec = serde_json::from_value(spec).expect("a spec");
-            let required = confman_translate::settings(&spec).expect("settings").cluster_version();
-            assert_eq!(newest_field(&spec), field.map(|field| (required, field)));
+            let required = confman_translate::namespace_settings(&spec)
+                .expect("settings")
+                .cluster_version();
+            assert_eq!(required_version(&spec), field.map(|field| (required, field)));
         }
     }
 }

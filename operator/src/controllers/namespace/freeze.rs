@@ -5,14 +5,14 @@ use std::time::Duration;
 use confman_api::projection::NamespaceStatus;
 use confman_translate::terms::FROZEN;
 
-use crate::runtime::backoff::until;
-use crate::runtime::conditions::Wanted;
+use crate::runtime::backoff::delay_until;
+use crate::runtime::conditions::ConditionSpec;
 
 /// The condition; none unless a freeze is in force or ahead.
-pub(super) fn condition(standing: &NamespaceStatus) -> Option<Wanted> {
-    let Some(freeze) = &standing.freeze else {
-        let message = format!("a freeze begins at {}", standing.next_freeze?);
-        return Some(Wanted::new(FROZEN, "False", "FreezeScheduled", message));
+pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
+    let Some(freeze) = &live.freeze else {
+        let message = format!("a freeze begins at {}", live.next_freeze?);
+        return Some(ConditionSpec::new(FROZEN, "False", "FreezeScheduled", message));
     };
     let end = freeze
         .until
@@ -23,13 +23,13 @@ pub(super) fn condition(standing: &NamespaceStatus) -> Option<Wanted> {
         freeze.namespace,
         why.unwrap_or_default()
     );
-    Some(Wanted::new(FROZEN, "True", FROZEN, message))
+    Some(ConditionSpec::new(FROZEN, "True", FROZEN, message))
 }
 
 /// The delay until a freeze next begins or ends. Nothing in the Raft log marks that.
-pub(super) fn next_change(standing: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
-    let end = standing.freeze.as_ref().and_then(|freeze| freeze.until);
-    let next = end.into_iter().chain(standing.next_freeze).min()?;
+pub(super) fn next_change(live: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
+    let end = live.freeze.as_ref().and_then(|freeze| freeze.until);
+    let next = end.into_iter().chain(live.next_freeze).min()?;
     // The nodes' clocks are further behind than expected.
-    Some(until(next, now).unwrap_or(Duration::from_secs(5)))
+    Some(delay_until(next, now).unwrap_or(Duration::from_secs(5)))
 }

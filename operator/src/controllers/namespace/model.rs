@@ -11,29 +11,29 @@ pub(crate) struct Observed {
     /// The object.
     pub object: ConfigNamespace,
     /// What the cluster knows, or why it cannot be asked.
-    pub known: Known,
+    pub view: ClusterView,
     /// The schema, where the spec says that a `ConfigMap` has it.
     pub schema: SchemaText,
     /// Whether the cluster's version lets the nodes record rollout settings.
-    pub governs_safeguards: bool,
+    pub nodes_record_safeguards: bool,
 }
 
 /// What the cluster knows.
 #[derive(Clone, Debug)]
-pub(crate) enum Known {
+pub(crate) enum ClusterView {
     /// The namespaces that the object is about, of the cluster with this identity.
     Namespaces(Vec<Declared>, String),
     /// It cannot be asked, or has to learn of another namespace first: reason and message.
-    NotYet(&'static str, String),
+    Unavailable(&'static str, String),
 }
 
-impl Known {
+impl ClusterView {
     /// Whether `stamp` is in force already, so that what changes is not governance.
-    pub(crate) fn is_governed_by(&self, stamp: &Signed<GovernanceStatement>) -> bool {
-        let in_force = Some(signed_digest(stamp));
+    pub(crate) fn has_active_stamp(&self, stamp: &Signed<GovernanceStatement>) -> bool {
+        let digest = Some(signed_digest(stamp));
         match self {
-            Self::Namespaces(namespaces, _) => namespaces.iter().any(|known| known.governance_stamp == in_force),
-            Self::NotYet(..) => false,
+            Self::Namespaces(namespaces, _) => namespaces.iter().any(|declared| declared.governance_stamp == digest),
+            Self::Unavailable(..) => false,
         }
     }
 }
@@ -53,7 +53,7 @@ pub(crate) enum SchemaText {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
     /// The object is going away; the sweep finds it gone.
-    Nothing,
+    Deleting,
     /// Another object must change first: reason and message.
     Wait(&'static str, String),
     /// This object must change: reason and message.
@@ -66,19 +66,19 @@ pub(crate) enum Plan {
 
 /// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Done {
+pub(crate) enum DeclareResult {
     /// Nothing was sent.
-    Nothing,
+    NotSent,
     /// It is declared, with this revision.
     Declared(u64),
     /// It loosens governance, and the publish request with this id waits for others to agree.
     Pending(String),
     /// The rules say no: reason and message.
-    Refused(String, String),
+    Rejected(String, String),
 }
 
 /// Ready, about the present spec.
-pub(crate) fn is_settled(object: &ConfigNamespace) -> bool {
+pub(crate) fn is_ready_and_current(object: &ConfigNamespace) -> bool {
     let Some(status) = &object.status else {
         return false;
     };

@@ -7,59 +7,59 @@ use confman_crds::GOVERNANCE_STAMP;
 use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Known, Observed, Plan};
+use super::model::{ClusterView, Observed, Plan};
 use super::schema;
-use crate::controllers::governance::{advised, how_to_stamp_again};
+use crate::controllers::governance::{restamp_hint, with_restamp_hint};
 
 /// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
     let object = &observed.object;
     if object.meta().deletion_timestamp.is_some() {
-        return Plan::Nothing;
+        return Plan::Deleting;
     }
-    let command = match declaration(observed) {
+    let command = match build_declaration(observed) {
         Ok(command) => command,
         Err(stalled) => return stalled,
     };
-    let namespaces = match &observed.known {
-        Known::NotYet(reason, message) => return Plan::Wait(reason, message.clone()),
-        Known::Namespaces(namespaces, _) => namespaces,
+    let namespaces = match &observed.view {
+        ClusterView::Unavailable(reason, message) => return Plan::Wait(reason, message.clone()),
+        ClusterView::Namespaces(namespaces, _) => namespaces,
     };
     let stamp = translate::mac::signed_digest(&command.governance);
-    let is_as_wanted = |known: &&Declared| {
-        known.path == command.path
-            && known.claim.as_ref() == Some(&command.claim)
-            && known.settings == command.settings
-            && known.governance_stamp == Some(stamp)
+    let is_up_to_date = |declared: &&Declared| {
+        declared.path == command.path
+            && declared.claim.as_ref() == Some(&command.claim)
+            && declared.settings == command.settings
+            && declared.governance_stamp == Some(stamp)
     };
-    match namespaces.iter().find(is_as_wanted) {
-        Some(known) => Plan::UpToDate(Box::new(known.clone())),
-        None => Plan::Declare(given_up(namespaces, &command), Box::new(command)),
+    match namespaces.iter().find(is_up_to_date) {
+        Some(declared) => Plan::UpToDate(Box::new(declared.clone())),
+        None => Plan::Declare(stale_claim_releases(namespaces, &command), Box::new(command)),
     }
 }
 
 /// Paths that an earlier object of the same name declared. Its claim must go first: it is found by that name.
-fn given_up(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseNamespace> {
+fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseNamespace> {
     let own = &command.claim;
-    let earlier = |known: &Declared| {
-        let claim = known.claim.clone()?;
+    let earlier = |declared: &Declared| {
+        let claim = declared.claim.clone()?;
         let same_name = (&claim.kubernetes_namespace, &claim.name) == (&own.kubernetes_namespace, &own.name);
-        (same_name && known.path != command.path).then(|| ReleaseNamespace {
-            path: known.path.clone(),
+        (same_name && declared.path != command.path).then(|| ReleaseNamespace {
+            path: declared.path.clone(),
             claim,
         })
     };
     namespaces.iter().filter_map(earlier).collect()
 }
 
-fn declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
+fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall("InvalidSpec", error.to_string());
     let (path, mut settings) = (
-        translate::path(&object.spec).map_err(invalid)?,
-        translate::settings(&object.spec).map_err(invalid)?,
+        translate::namespace_path(&object.spec).map_err(invalid)?,
+        translate::namespace_settings(&object.spec).map_err(invalid)?,
     );
-    if !observed.governs_safeguards {
+    if !observed.nodes_record_safeguards {
         settings.labels.remove(SAFEGUARDS_LABEL);
     }
     Ok(DeclareNamespace {
@@ -69,7 +69,7 @@ fn declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
             uid: object.uid().unwrap_or_default(),
         },
         path,
-        settings: schema::add(settings, observed)?,
+        settings: schema::inline_schema(settings, observed)?,
         governance: governance_stamp(observed)?,
     })
 }
@@ -79,12 +79,15 @@ fn governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, 
         let message = format!(
             "annotation {GOVERNANCE_STAMP} is missing: admission did not see who wrote this object. Check that the admission \
              service runs. {}",
-            how_to_stamp_again(&observed.object)
+            restamp_hint(&observed.object)
         );
         return Err(Plan::Stall("NotStamped", message));
     };
     serde_json::from_str(text).map_err(|error| {
         let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}");
-        Plan::Stall("InvalidStamp", advised(&observed.object, "InvalidStamp", &message))
+        Plan::Stall(
+            "InvalidStamp",
+            with_restamp_hint(&observed.object, "InvalidStamp", &message),
+        )
     })
 }

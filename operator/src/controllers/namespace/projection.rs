@@ -7,69 +7,71 @@ use confman_api::projection::OmittedKey;
 use confman_crds::{ConfigNamespace, Projection as Spec, RolloutStatus};
 use confman_translate::rollout::stages;
 
-use crate::controllers::config_map::{self, is_snapshot, plan, source};
+use crate::controllers::config_map::{self, is_snapshot_name, plan, source};
 use crate::error::Error;
-use crate::runtime::conditions::Wanted;
+use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
 /// Type of the condition, and its reason when all is well.
 pub(super) const PROJECTED: &str = "Projected";
 /// Keys that the condition names for one `ConfigMap`; it counts the others.
-const MAX_NAMED: usize = 10;
+const MAX_KEYS_IN_MESSAGE: usize = 10;
 
 /// Reason and message of what is wrong with a projection.
 type Problem = (String, String);
 
 /// Brings every projection of `object` up to date, and gives the condition; none without projections.
-pub(super) async fn project(
+pub(super) async fn sync_projections(
     object: &ConfigNamespace,
-    courier: &OperatorClient,
+    client: &OperatorClient,
     context: &Context,
-) -> Result<Option<Wanted>, Error> {
+) -> Result<Option<ConditionSpec>, Error> {
     let conditions = object.status.iter().flat_map(|status| &status.conditions);
-    let had_some = conditions.into_iter().any(|condition| condition.type_ == PROJECTED);
-    if object.spec.projections.is_empty() && !had_some {
+    let had_projections = conditions.into_iter().any(|condition| condition.type_ == PROJECTED);
+    if object.spec.projections.is_empty() && !had_projections {
         return Ok(None);
     }
-    Box::pin(project_all(object, courier, context)).await.or_else(|error| {
-        let (reason, message) = config_map::denial(error, object, context)?;
-        Ok(Some(Wanted::new(PROJECTED, "False", reason, message)))
-    })
+    Box::pin(write_projections(object, client, context))
+        .await
+        .or_else(|error| {
+            let (reason, message) = config_map::classify_denial(error, object, context)?;
+            Ok(Some(ConditionSpec::new(PROJECTED, "False", reason, message)))
+        })
 }
 
 /// The same for an object whose spec is not in effect: by the projections that it had before.
-pub(super) async fn project_in_force(
+pub(super) async fn sync_accepted_projections(
     object: &ConfigNamespace,
-    courier: &OperatorClient,
+    client: &OperatorClient,
     context: &Context,
-) -> Result<Option<Wanted>, Error> {
-    if in_force(object).is_empty() {
+) -> Result<Option<ConditionSpec>, Error> {
+    if accepted_projections(object).is_empty() {
         return Ok(None);
     }
     let mut before = Box::new(object.clone());
-    before.spec.projections = in_force(object).to_vec();
+    before.spec.projections = accepted_projections(object).to_vec();
     // A refused spec must not make them go with the object.
     before.spec.deletion_policy = None;
-    project(&before, courier, context).await
+    sync_projections(&before, client, context).await
 }
 
-fn in_force(object: &ConfigNamespace) -> &[Spec] {
+fn accepted_projections(object: &ConfigNamespace) -> &[Spec] {
     object.status.as_ref().map_or(&[], |status| &status.projections)
 }
 
-async fn project_all(
+async fn write_projections(
     object: &ConfigNamespace,
-    courier: &OperatorClient,
+    client: &OperatorClient,
     context: &Context,
-) -> Result<Option<Wanted>, Error> {
+) -> Result<Option<ConditionSpec>, Error> {
     let projections = &object.spec.projections;
-    let (mut wanted, mut withheld, mut problems, mut starting) = (BTreeSet::new(), 0, Vec::new(), None);
+    let (mut desired_names, mut withheld, mut problems, mut starting) = (BTreeSet::new(), 0, Vec::new(), None);
     for (index, projection) in projections.iter().enumerate() {
         let name = &projection.config_map_name;
         let stages = stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
-        wanted.extend(stages.iter().map(|stage| stage.config_map.clone()));
-        wanted.extend(stages.is_empty().then(|| name.clone()));
-        let files = match source::files(object, projection, courier).await? {
+        desired_names.extend(stages.iter().map(|stage| stage.config_map.clone()));
+        desired_names.extend(stages.is_empty().then(|| name.clone()));
+        let files = match source::fetch_files(object, projection, client).await? {
             Ok(files) => files,
             Err((reason, message)) => {
                 problems.push((reason.to_owned(), message));
@@ -78,8 +80,8 @@ async fn project_all(
         };
         withheld = withheld.max(files.withheld);
         let problem = if stages.is_empty() {
-            let present = config_map::read(object, name, context).await?;
-            match plan::plan(object, name, &files, present.as_ref()) {
+            let existing = config_map::read(object, name, context).await?;
+            match plan::plan_write(object, name, &files, existing.as_ref()) {
                 Ok(write) => config_map::write(object, write, context).await.map(|()| None)?,
                 Err((reason, message)) => Some((reason.to_owned(), message)),
             }
@@ -87,63 +89,64 @@ async fn project_all(
             let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
             let rollout = rollouts.find(|rollout| rollout.config_map_name == *name);
             starting = starting.or(rollout.is_none().then_some(name));
-            rollout.and_then(problem_of)
+            rollout.and_then(rollout_problem)
         };
-        problems.extend(problem.or_else(|| not_renderable(name, &files.omitted)));
+        problems.extend(problem.or_else(|| omitted_keys_problem(name, &files.omitted)));
     }
     if !is_projected(object) {
         let staged = || projections.iter().filter(|projection| projection.rollout.is_some());
-        let is_unused =
-            |name: &str| !wanted.contains(name) && !staged().any(|it| is_snapshot(&it.config_map_name, name));
-        config_map::delete_own(object, is_unused, context).await?;
+        let is_unused = |name: &str| {
+            !desired_names.contains(name) && !staged().any(|it| is_snapshot_name(&it.config_map_name, name))
+        };
+        config_map::delete_unused(object, is_unused, context).await?;
     }
     Ok(match starting.filter(|_| problems.is_empty()) {
         Some(name) => {
             let message = format!("the ConfigMaps of rollout {name} are being created");
-            Some(Wanted::new(PROJECTED, "Unknown", "Projecting", message))
+            Some(ConditionSpec::new(PROJECTED, "Unknown", "Projecting", message))
         }
-        None => (!wanted.is_empty()).then(|| condition(wanted.len(), withheld, &problems)),
+        None => (!desired_names.is_empty()).then(|| projected_condition(desired_names.len(), withheld, &problems)),
     })
 }
 
 /// What keeps a rollout from writing its `ConfigMap`s, or from restarting a workload.
-fn problem_of(rollout: &RolloutStatus) -> Option<Problem> {
+fn rollout_problem(rollout: &RolloutStatus) -> Option<Problem> {
     let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
     let denied = workloads.find_map(|workload| Some(("RestartDenied".to_owned(), workload.denial.clone()?)));
     rollout.problem.clone().map(|it| (it.reason, it.message)).or(denied)
 }
 
 /// Names the keys that the `ConfigMap` `name` lacks, and says why of the first ones.
-fn not_renderable(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
+fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
     let named = omitted
         .iter()
-        .take(MAX_NAMED)
+        .take(MAX_KEYS_IN_MESSAGE)
         .map(|it| format!("{} ({})", it.key, it.message));
     let named = Some(named.collect::<Vec<_>>().join(", ")).filter(|named| !named.is_empty())?;
-    let message = match omitted.len().saturating_sub(MAX_NAMED) {
+    let message = match omitted.len().saturating_sub(MAX_KEYS_IN_MESSAGE) {
         0 => format!("ConfigMap {name} is up to date, but lacks {named}"),
         more => format!("ConfigMap {name} is up to date, but lacks {named} and {more} more"),
     };
     Some(("NotRenderable".to_owned(), message))
 }
 
-fn condition(count: usize, withheld: usize, problems: &[Problem]) -> Wanted {
+fn projected_condition(count: usize, withheld: usize, problems: &[Problem]) -> ConditionSpec {
     if let Some((reason, _)) = problems.first() {
         let messages: Vec<_> = problems.iter().map(|(_, message)| message.as_str()).collect();
-        return Wanted::new(PROJECTED, "False", reason, messages.join("; "));
+        return ConditionSpec::new(PROJECTED, "False", reason, messages.join("; "));
     }
     let left_out = match withheld {
         0 => String::new(),
         count => format!("; {count} sensitive or encrypted keys are left out"),
     };
     let message = format!("what is published is in {count} ConfigMaps{left_out}");
-    Wanted::new(PROJECTED, "True", PROJECTED, message)
+    ConditionSpec::new(PROJECTED, "True", PROJECTED, message)
 }
 
 /// Whether all went well with the projections that the spec has now.
 fn is_projected(object: &ConfigNamespace) -> bool {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    in_force(object) == object.spec.projections
+    accepted_projections(object) == object.spec.projections
         && conditions.any(|condition| {
             condition.type_ == PROJECTED
                 && condition.status == "True"
@@ -158,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn projections_of_an_earlier_spec_are_looked_for_until_those_of_the_new_one_were_written() {
+    fn projected_condition_of_old_generation_does_not_count() {
         // While the cluster cannot be asked, the status is of the new spec and this condition still of the old one.
         let projected = |generation: i64| {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",

@@ -11,9 +11,9 @@ use kube::ResourceExt as _;
 
 use super::model::{Observed, Plan, SchemaText};
 use crate::error::{Error, is_forbidden};
-use crate::runtime::context::{Context, PROJECTOR, let_in};
+use crate::runtime::context::{Context, PROJECTOR_ROLE, missing_rbac_message};
 
-const FIELD: &str = "spec.schema.configMapRef";
+const FIELD_PATH: &str = "spec.schema.configMapRef";
 
 /// Looks.
 pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<SchemaText, Error> {
@@ -22,10 +22,14 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
         return Ok(SchemaText::Missing);
     };
     let namespace = object.namespace().unwrap_or_default();
-    let api = context.api::<ConfigMap>(&namespace);
+    let api = context.namespaced_api::<ConfigMap>(&namespace);
     let map = match api.get_opt(&reference.name).await {
         Err(error) if is_forbidden(&error) => {
-            return Ok(SchemaText::Forbidden(let_in(&namespace, &context.namespace, PROJECTOR)));
+            return Ok(SchemaText::Forbidden(missing_rbac_message(
+                &namespace,
+                &context.namespace,
+                PROJECTOR_ROLE,
+            )));
         }
         map => map.map_err(Error::kubernetes("read the ConfigMap of a schema"))?,
     };
@@ -34,7 +38,7 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
 }
 
 /// `settings` with the schema that the spec names, if it is the one that was stamped.
-pub(super) fn add(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
+pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
     let invalid = |error: FieldError| Plan::Stall("InvalidSpec", error.to_string());
     let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {
         return Ok(settings);
@@ -42,22 +46,22 @@ pub(super) fn add(settings: NamespaceSettings, observed: &Observed) -> Result<Na
     let SchemaConfigMapRef { name, key, digest: _ } = reference;
     let text = match &observed.schema {
         SchemaText::Missing => {
-            let message = format!("{FIELD}: there is no ConfigMap {name} with an entry {key}; create it");
+            let message = format!("{FIELD_PATH}: there is no ConfigMap {name} with an entry {key}; create it");
             return Err(Plan::Wait("SchemaMissing", message));
         }
-        SchemaText::Forbidden(message) => return Err(Plan::Wait("Forbidden", format!("{FIELD}: {message}"))),
+        SchemaText::Forbidden(message) => return Err(Plan::Wait("Forbidden", format!("{FIELD_PATH}: {message}"))),
         SchemaText::Found(text) => text,
     };
     if Digest::of(text.as_bytes()) != pinned {
         let message = format!(
-            "{FIELD}: ConfigMap {name} holds a schema that does not match the stamped digest; \
+            "{FIELD_PATH}: ConfigMap {name} holds a schema that does not match the stamped digest; \
              nothing was changed. To apply the new one, write its digest into the spec: kubectl -n {} get configmap {name} -o \
              go-template='{{{{index .data \"{key}\"}}}}' | sha256sum",
             observed.object.namespace().unwrap_or_default()
         );
         return Err(Plan::Stall("SchemaChanged", message));
     }
-    translate::check_depth(FIELD, text).map_err(invalid)?;
+    translate::check_depth(FIELD_PATH, text).map_err(invalid)?;
     let mut settings = settings;
     settings.governance.schema = Some(SchemaBinding::Inline(text.clone()));
     Ok(settings)

@@ -5,27 +5,27 @@ use confman_api::internal::{ConfigNamespace as Declared, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
-use confman_translate::pending::shown;
+use confman_translate::pending::to_status;
 use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
-use super::mirror::{CONDITIONS, LEFT_ALONE, Mirror, is_obstacle};
-use super::model::{Done, Known, Observed, Plan, is_settled};
-use crate::controllers::governance::{advised, how_to_agree};
+use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_current};
+use super::sync::{KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
+use crate::controllers::governance::{approve_command, with_restamp_hint};
 use crate::error::Error;
-use crate::runtime::conditions::{self, Wanted};
+use crate::runtime::conditions::{self, ConditionSpec};
+use crate::runtime::connect::CLUSTER_UNAVAILABLE;
 use crate::runtime::context::Context;
 use crate::runtime::guards::NOT_ENFORCED;
 use crate::runtime::patch;
-use crate::runtime::reach::CLUSTER_UNAVAILABLE;
 
 /// The status that follows; none where there is nothing to say.
-pub(super) fn status(
+pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
-    done: &Done,
-    mirror: &Mirror,
+    result: &DeclareResult,
+    synced: &SyncResult,
     now: &Time,
 ) -> Option<ConfigNamespaceStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
@@ -36,102 +36,111 @@ pub(super) fn status(
         observed_generation: observed.object.meta().generation,
         ..old.clone()
     };
-    if let Known::Namespaces(namespaces, id) = &observed.known {
+    if let ClusterView::Namespaces(namespaces, id) = &observed.view {
         next.cluster_id = Some(id.clone());
         // Also where the next stamp is refused: admission builds another one on what is in force, which a status that
         // was never written does not know.
-        show_stamp(in_force(observed, namespaces), &observed.object, &mut next);
+        set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
-    show(mirror, done, &observed.object, &mut next);
-    let wanted = match (plan, done) {
-        (Plan::Nothing, _) | (Plan::Declare(..), Done::Nothing) => return None,
+    apply_sync_result(synced, result, &observed.object, &mut next);
+    let desired = match (plan, result) {
+        (Plan::Deleting, _) | (Plan::Declare(..), DeclareResult::NotSent) => return None,
         // A cluster that does not answer has not forgotten the namespace.
-        (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if is_settled(&observed.object) => return None,
+        (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if is_ready_and_current(&observed.object) => {
+            return None;
+        }
         (Plan::Wait(reason, message), _) => conditions::reconciling(reason, message),
         (Plan::Stall(reason, message), _) => conditions::stalled(reason, message),
-        (Plan::UpToDate(known), _) => {
-            next.revision = i64::try_from(known.revision).ok();
-            declared(known.revision)
+        (Plan::UpToDate(current), _) => {
+            next.revision = i64::try_from(current.revision).ok();
+            declared(current.revision)
         }
-        (Plan::Declare(_, command), Done::Declared(revision)) => {
+        (Plan::Declare(_, command), DeclareResult::Declared(revision)) => {
             next.revision = i64::try_from(*revision).ok();
-            show_stamp(Some(signed_digest(&command.governance)), &observed.object, &mut next);
+            set_stamp_digests(Some(signed_digest(&command.governance)), &observed.object, &mut next);
             declared(*revision)
         }
-        (Plan::Declare(..), Done::Pending(request)) => {
+        (Plan::Declare(..), DeclareResult::Pending(request)) => {
             // Waiting for people is not `Reconciling`: tools that wait for that would time out.
-            let (reason, message) = waits(&observed.object, request, mirror, &next);
-            vec![Wanted::new("GovernancePending", "True", reason, message)]
+            let (reason, message) = pending_reason_and_message(&observed.object, request, synced, &next);
+            vec![ConditionSpec::new("GovernancePending", "True", reason, message)]
         }
-        (Plan::Declare(..), Done::Refused(reason, message)) => {
-            conditions::stalled(reason, advised(&observed.object, reason, message))
+        (Plan::Declare(..), DeclareResult::Rejected(reason, message)) => {
+            conditions::stalled(reason, with_restamp_hint(&observed.object, reason, message))
         }
     };
-    let merge = |wanted: &[Wanted]| conditions::merge(&old.conditions, wanted, next.observed_generation, now);
-    let mut mirrored = merge(&mirror.conditions());
-    let is_kept = |old: &&Condition| not_looked_at(mirror, done).contains(&old.type_.as_str());
-    mirrored.extend(old.conditions.iter().filter(is_kept).cloned());
-    let mut own = merge(&wanted);
-    if let Some(obstacle) = mirrored.iter().find(|told| is_obstacle(told))
+    let merge = |desired: &[ConditionSpec]| conditions::merge(&old.conditions, desired, next.observed_generation, now);
+    let mut sync_conditions = merge(&synced.conditions());
+    let is_kept = |old: &&Condition| unevaluated_conditions(synced, result).contains(&old.type_.as_str());
+    sync_conditions.extend(old.conditions.iter().filter(is_kept).cloned());
+    let mut own = merge(&desired);
+    if let Some(stalling) = sync_conditions
+        .iter()
+        .find(|condition| is_stalling_condition(condition))
         && conditions::is_true(&own, "Ready")
     {
-        own = merge(&conditions::stalled(&obstacle.reason, &obstacle.message));
+        own = merge(&conditions::stalled(&stalling.reason, &stalling.message));
     }
-    if let Some(starting) = mirror.projected.as_ref().filter(|it| it.status == "Unknown")
+    if let Some(starting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
         && conditions::is_true(&own, "Ready")
     {
         own = merge(&conditions::reconciling(&starting.reason, &starting.message));
     }
-    next.conditions = [own, mirrored].concat();
+    next.conditions = [own, sync_conditions].concat();
     Some(next)
 }
 
-fn show_stamp(in_force: Option<Digest>, object: &ConfigNamespace, status: &mut ConfigNamespaceStatus) {
-    (status.governance_stamp, status.signed_governance_stamp) = status_digests(object.annotations(), in_force);
+fn set_stamp_digests(active: Option<Digest>, object: &ConfigNamespace, status: &mut ConfigNamespaceStatus) {
+    (status.governance_stamp, status.signed_governance_stamp) = status_digests(object.annotations(), active);
 }
 
 /// Puts what the cluster has said of the path into `status`.
-fn show(mirror: &Mirror, done: &Done, object: &ConfigNamespace, status: &mut ConfigNamespaceStatus) {
-    let is_refused = matches!(done, Done::Refused(..));
-    let Some(standing) = &mirror.standing else {
+fn apply_sync_result(
+    synced: &SyncResult,
+    result: &DeclareResult,
+    object: &ConfigNamespace,
+    status: &mut ConfigNamespaceStatus,
+) {
+    let is_rejected = matches!(result, DeclareResult::Rejected(..));
+    let Some(live) = &synced.live else {
         // Such as an adoption that others have rejected.
-        status.governance.take_if(|_| is_refused);
+        status.governance.take_if(|_| is_rejected);
         return;
     };
     let reviews = object.status.as_ref().map_or(&[][..], |status| &status.reviews);
-    let pending = standing.governance.as_ref();
-    let relayed = if mirror.has_unsigned_reviews { &[] } else { reviews };
-    status.governance = pending.map(|pending| shown(pending, relayed, &mirror.refused_reviews));
-    status.refused_reviews.clone_from(&mirror.refused_reviews);
-    if mirror.is_adopting {
+    let pending = live.governance.as_ref();
+    let relayed = if synced.has_unsigned_reviews { &[] } else { reviews };
+    status.governance = pending.map(|pending| to_status(pending, relayed, &synced.refused_reviews));
+    status.refused_reviews.clone_from(&synced.refused_reviews);
+    if synced.is_adopting {
         return;
     }
-    status.keys = i64::try_from(standing.keys).ok();
-    status.pending_requests = i64::try_from(standing.pending_requests).ok();
-    status.deletion_policy = object.spec.deletion_policy.filter(|_| mirror.is_spec_in_effect);
-    if mirror.is_spec_in_effect {
+    status.keys = i64::try_from(live.keys).ok();
+    status.pending_requests = i64::try_from(live.pending_requests).ok();
+    status.deletion_policy = object.spec.deletion_policy.filter(|_| synced.is_spec_in_effect);
+    if synced.is_spec_in_effect {
         status.projections.clone_from(&object.spec.projections);
         status.watch.clone_from(&object.spec.watch);
     }
 }
 
 /// Types of the conditions that stay as they were: not asked is not gone.
-fn not_looked_at(mirror: &Mirror, done: &Done) -> &'static [&'static str] {
-    match (&mirror.standing, done) {
-        (None, _) => &CONDITIONS,
-        (Some(_), Done::Refused(..)) => &LEFT_ALONE,
-        (Some(_), Done::Nothing | Done::Declared(_) | Done::Pending(_)) => &[],
+fn unevaluated_conditions(synced: &SyncResult, result: &DeclareResult) -> &'static [&'static str] {
+    match (&synced.live, result) {
+        (None, _) => &SYNC_CONDITIONS,
+        (Some(_), DeclareResult::Rejected(..)) => &KEPT_ON_REJECTION,
+        (Some(_), DeclareResult::NotSent | DeclareResult::Declared(_) | DeclareResult::Pending(_)) => &[],
     }
 }
 
 /// Reason and message of `GovernancePending`.
-fn waits(
+fn pending_reason_and_message(
     object: &ConfigNamespace,
     request: &str,
-    mirror: &Mirror,
+    synced: &SyncResult,
     status: &ConfigNamespaceStatus,
 ) -> (&'static str, String) {
-    let view = mirror.request.as_ref();
+    let view = synced.request.as_ref();
     let review = view.and_then(|view| view.review.as_ref());
     let held = review.and_then(|review| review.waiting.as_ref());
     if let Some(held) = held.filter(|_| view.is_some_and(|view| view.state == RequestState::Approved)) {
@@ -141,7 +150,7 @@ fn waits(
         );
         return (FROZEN, message);
     }
-    let what = status.governance.as_ref().map(|pending| {
+    let details = status.governance.as_ref().map(|pending| {
         let PendingGovernance { digest, loosens, .. } = pending;
         format!(": {loosens}, digest {digest}")
     });
@@ -149,8 +158,8 @@ fn waits(
         "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
          {request}: {}; until then the old settings apply",
         object.spec.path,
-        what.unwrap_or_default(),
-        how_to_agree(object)
+        details.unwrap_or_default(),
+        approve_command(object)
     )];
     parts.extend(review.and_then(governance_approvals));
     parts.extend(held.map(|held| held.message.clone()));
@@ -158,16 +167,16 @@ fn waits(
 }
 
 /// The stamp that the cluster goes by for the object's path, where the path is not another object's.
-fn in_force(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> {
+fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> {
     let object = &observed.object;
-    let known = namespaces
+    let declared = namespaces
         .iter()
-        .find(|known| known.path.as_str() == object.spec.path)?;
-    let is_anothers = known
+        .find(|declared| declared.path.as_str() == object.spec.path)?;
+    let is_claimed_by_other = declared
         .claim
         .as_ref()
         .is_some_and(|claim| claim.uid != object.uid().unwrap_or_default());
-    known.governance_stamp.filter(|_| !is_anothers)
+    declared.governance_stamp.filter(|_| !is_claimed_by_other)
 }
 
 /// Whether `status` says nothing new but how many keys and open requests there are: that changes with every request.
@@ -185,7 +194,7 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
 /// Writes it, if it is not there already.
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
-    let api = context.api::<ConfigNamespace>(&namespace);
+    let api = context.namespaced_api::<ConfigNamespace>(&namespace);
     // The rollout controller stores its own progress, which may be newer than what was observed.
     let own = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
         rollouts: Vec::new(),
@@ -206,35 +215,35 @@ mod tests {
     use crate::controllers::namespace::webhook::WEBHOOKS_READY;
 
     #[test]
-    fn while_a_spec_is_refused_it_is_told_how_webhooks_are() {
+    fn rejected_spec_keeps_webhooks_condition() {
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
             "metadata": {"name": "payments", "uid": "uid-1"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}});
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let at = |second| Time(jiff::Timestamp::from_second(second).expect("in range"));
-        let told = [Wanted::new(WEBHOOKS_READY, "True", "Fine", "as they should be")];
-        let before = conditions::merge(&[], &told, Some(1), &at(1));
+        let webhooks_ready = [ConditionSpec::new(WEBHOOKS_READY, "True", "Fine", "as they should be")];
+        let before = conditions::merge(&[], &webhooks_ready, Some(1), &at(1));
         object.status = Some(ConfigNamespaceStatus {
             conditions: before.clone(),
             ..ConfigNamespaceStatus::default()
         });
         let observed = Observed {
             object,
-            known: Known::Namespaces(Vec::new(), "one".to_owned()),
+            view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
-            governs_safeguards: true,
+            nodes_record_safeguards: true,
         };
-        let mirror = Mirror {
-            standing: Some(NamespaceStatus::default()),
-            ..Mirror::default()
+        let synced = SyncResult {
+            live: Some(NamespaceStatus::default()),
+            ..SyncResult::default()
         };
-        let after = |done: &Done| {
+        let after = |result: &DeclareResult| {
             let plan = Plan::Stall("InvalidStamp", "the stamp is of another spec".to_owned());
-            let status = status(&observed, &plan, done, &mirror, &at(2)).expect("there is something to say");
-            let about_them = |found: &Condition| LEFT_ALONE.contains(&found.type_.as_str());
-            status.conditions.into_iter().filter(about_them).collect::<Vec<_>>()
+            let status = compute_status(&observed, &plan, result, &synced, &at(2)).expect("there is something to say");
+            let is_kept = |found: &Condition| KEPT_ON_REJECTION.contains(&found.type_.as_str());
+            status.conditions.into_iter().filter(is_kept).collect::<Vec<_>>()
         };
-        let refused = Done::Refused("InvalidStamp".to_owned(), "the stamp is of another spec".to_owned());
+        let refused = DeclareResult::Rejected("InvalidStamp".to_owned(), "the stamp is of another spec".to_owned());
         assert_eq!(after(&refused), before);
-        assert_eq!(after(&Done::Declared(7)), [], "it has none any more");
+        assert_eq!(after(&DeclareResult::Declared(7)), [], "it has none any more");
     }
 }

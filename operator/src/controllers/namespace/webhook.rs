@@ -16,72 +16,75 @@ use kube::api::{ObjectMeta, Patch, PatchParams};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 
-use crate::controllers::config_map::plan::Trouble;
+use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::error::{Error, is_forbidden};
-use crate::names::{FIELD_MANAGER, Names};
-use crate::runtime::conditions::Wanted;
-use crate::runtime::context::{Context, SECRET_READER, how_to_bind};
+use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::context::{Context, SECRET_READER_ROLE, role_binding_command};
 
 /// Type of the condition.
 pub(super) const WEBHOOKS_READY: &str = "WebhooksReady";
 /// Its reason where the operator lacks a right that only the owner of the Secret gives.
 pub(super) const SECRET_NOT_READABLE: &str = "SecretNotReadable";
 /// Label of a Secret that may be used for webhooks: nobody gets at another one by naming it.
-const USE: (&str, &str) = ("confman.io/use", "webhook");
+const OPT_IN_LABEL: (&str, &str) = ("confman.io/use", "webhook");
 
 /// Writes the secrets of `object` for the nodes, and says what is wrong with its webhooks, among them those that are `failing`;
 /// nothing to say where it has and had none.
-pub(super) async fn provide(
+pub(super) async fn sync_webhook_secrets(
     object: &ConfigNamespace,
     failing: &[FailingWebhook],
     context: &Context,
-) -> Result<Option<Wanted>, Error> {
+) -> Result<Option<ConditionSpec>, Error> {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    let had_some = conditions.any(|condition| condition.type_ == WEBHOOKS_READY);
+    let had_webhooks = conditions.any(|condition| condition.type_ == WEBHOOKS_READY);
     let webhooks = &object.spec.webhooks;
-    if webhooks.is_empty() && !had_some {
+    if webhooks.is_empty() && !had_webhooks {
         return Ok(None);
     }
-    let (Ok(path), namespace) = (translate::path(&object.spec), object.namespace().unwrap_or_default()) else {
+    let (Ok(path), namespace) = (
+        translate::namespace_path(&object.spec),
+        object.namespace().unwrap_or_default(),
+    ) else {
         return Err(Error::Incomplete("valid path"));
     };
-    let api = context.api::<Secret>(&namespace);
-    let (mut files, mut troubles) = (BTreeMap::new(), Vec::new());
+    let api = context.namespaced_api::<Secret>(&namespace);
+    let (mut files, mut failures) = (BTreeMap::new(), Vec::new());
     for webhook in webhooks {
         let secret = match api.get_opt(&webhook.secret_ref.name).await {
             Err(error) if is_forbidden(&error) => {
-                let how = how_to_bind(&namespace, &context.namespace, SECRET_READER);
-                troubles.push(not_readable(webhook, &how));
+                let command = role_binding_command(&namespace, &context.namespace, SECRET_READER_ROLE);
+                failures.push(not_readable_failure(webhook, &command));
                 continue;
             }
             secret => secret.map_err(Error::kubernetes("read the Secret of a webhook"))?,
         };
-        match file(&path, webhook, secret.as_ref()) {
+        match render_secret_file(&path, webhook, secret.as_ref()) {
             Ok((name, text)) => drop(files.insert(name, ByteString(text.into_bytes()))),
-            Err(trouble) => troubles.push(trouble),
+            Err(failure) => failures.push(failure),
         }
     }
-    write(object, files, context).await?;
-    troubles.extend(failing.iter().map(|FailingWebhook { name, last_result }| {
+    apply_secret_files(object, files, context).await?;
+    failures.extend(failing.iter().map(|FailingWebhook { name, last_result }| {
         let message = format!("webhook {name}: the last message was not delivered: {last_result}");
         ("DeliveryFails", message)
     }));
-    Ok(match troubles.first() {
+    Ok(match failures.first() {
         _ if webhooks.is_empty() => None,
-        None => Some(Wanted::new(
+        None => Some(ConditionSpec::new(
             WEBHOOKS_READY,
             "True",
             "SecretsReady",
             "the nodes have every secret, and no receiver refuses what is sent",
         )),
         Some((reason, _)) => {
-            let messages: Vec<_> = troubles.iter().map(|(_, message)| message.as_str()).collect();
-            Some(Wanted::new(WEBHOOKS_READY, "False", reason, messages.join("; ")))
+            let messages: Vec<_> = failures.iter().map(|(_, message)| message.as_str()).collect();
+            Some(ConditionSpec::new(WEBHOOKS_READY, "False", reason, messages.join("; ")))
         }
     })
 }
 
-fn not_readable(webhook: &Webhook, command: &str) -> Trouble {
+fn not_readable_failure(webhook: &Webhook, command: &str) -> ProjectionFailure {
     let message = format!(
         "webhook {}: the operator may not read Secret {}. Let it: {command}",
         webhook.name, webhook.secret_ref.name
@@ -90,7 +93,11 @@ fn not_readable(webhook: &Webhook, command: &str) -> Trouble {
 }
 
 /// The file of a webhook: its name, and what is in it.
-fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Result<(String, String), Trouble> {
+fn render_secret_file(
+    path: &NamespacePath,
+    webhook: &Webhook,
+    secret: Option<&Secret>,
+) -> Result<(String, String), ProjectionFailure> {
     let (name, source) = (
         &webhook.secret_ref.name,
         translate::secret_file(path.as_str(), &webhook.name),
@@ -101,17 +108,17 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
             format!("webhook {}: there is no Secret {name}", webhook.name),
         ));
     };
-    if secret.labels().get(USE.0).map(String::as_str) != Some(USE.1) {
+    if secret.labels().get(OPT_IN_LABEL.0).map(String::as_str) != Some(OPT_IN_LABEL.1) {
         let message = format!(
             "webhook {}: Secret {name} is not for webhooks. If it is: kubectl -n {} label secret {name} {}={}",
             webhook.name,
             secret.namespace().unwrap_or_default(),
-            USE.0,
-            USE.1
+            OPT_IN_LABEL.0,
+            OPT_IN_LABEL.1
         );
         return Err(("SecretNotLabelled", message));
     }
-    let damaged = |what: &str| {
+    let invalid = |what: &str| {
         (
             "SecretInvalid",
             format!("webhook {}: Secret {name} {what}", webhook.name),
@@ -134,7 +141,7 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
     let keys = entry("key").unwrap_or_default().lines();
     for line in keys.map(str::trim).filter(|line| !line.is_empty()) {
         if !line.starts_with("whsec_") {
-            return Err(damaged(
+            return Err(invalid(
                 "has an entry `key` with a line that does not begin with whsec_",
             ));
         }
@@ -143,30 +150,34 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
     if let Some(pem) = entry("ca.crt") {
         let certificates = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
         let certificates = certificates.ok().filter(|certificates| !certificates.is_empty());
-        for certificate in certificates.ok_or_else(|| damaged("has an entry `ca.crt` that is no certificate in PEM"))? {
+        for certificate in certificates.ok_or_else(|| invalid("has an entry `ca.crt` that is no certificate in PEM"))? {
             text.extend(["ca: ", &STANDARD.encode(&certificate), "\n"]);
         }
     }
     if let Some(token) = entry("token").map(str::trim) {
         if token.contains(['\n', '\r']) {
-            return Err(damaged("has an entry `token` of more than one line"));
+            return Err(invalid("has an entry `token` of more than one line"));
         }
         text.extend(["token: ", token, "\n"]);
     }
     match source {
         Ok(source) => Ok((source.as_str().to_owned(), text)),
-        Err(error) => Err(damaged(&format!("cannot be given to the nodes: {error}"))),
+        Err(error) => Err(invalid(&format!("cannot be given to the nodes: {error}"))),
     }
 }
 
 /// Each namespace applies its own files as a field manager of its own, so that what it gives up goes.
-async fn write(object: &ConfigNamespace, files: BTreeMap<String, ByteString>, context: &Context) -> Result<(), Error> {
-    let names = Names::referred_to_by(object);
-    let api = context.api::<Secret>(&names.namespace);
+async fn apply_secret_files(
+    object: &ConfigNamespace,
+    files: BTreeMap<String, ByteString>,
+    context: &Context,
+) -> Result<(), Error> {
+    let names = ClusterNames::referred_to_by(object);
+    let api = context.namespaced_api::<Secret>(&names.namespace);
     let name = names.webhooks_secret();
-    let of = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
-    let of = Digest::of(of.as_bytes()).to_string();
-    let manager = format!("{FIELD_MANAGER}-webhooks-{}", &of[7..23]);
+    let owner = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
+    let owner = Digest::of(owner.as_bytes()).to_string();
+    let manager = format!("{FIELD_MANAGER}-webhooks-{}", &owner[7..23]);
     let secret = Secret {
         metadata: ObjectMeta {
             name: Some(name.clone()),
@@ -210,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_for_its_namespace_and_holds_keys_token_and_the_ca_of_the_receiver() {
+    fn secret_file_has_namespace_keys_ca_and_token() {
         let given = secret(
             &json!({"confman.io/use": "webhook"}),
             &[
@@ -223,13 +234,13 @@ mod tests {
                 ("token", "t1"),
             ],
         );
-        let (name, text) = file(&teams(), &webhook(), Some(&given)).expect("it can be used");
+        let (name, text) = render_secret_file(&teams(), &webhook(), Some(&given)).expect("it can be used");
         assert_eq!(name.len(), 32);
         assert_eq!(text, "only: /teams\nwhsec_AAAA\nwhsec_BBBB\nca: MIIBkDCC\ntoken: t1\n");
     }
 
     #[test]
-    fn a_secret_of_another_team_is_not_used() {
+    fn secret_for_other_namespace_is_rejected() {
         let labels = json!({"confman.io/use": "webhook"});
         for (owner, expected) in [
             (Some("/teams"), Ok(())),
@@ -241,14 +252,15 @@ mod tests {
         ] {
             let owned = owner.map(|owner| ("namespace", owner));
             let entries: Vec<_> = owned.into_iter().chain([("key", "whsec_AAAA")]).collect();
-            let used = file(&teams(), &webhook(), Some(&secret(&labels, &entries)));
+            let used = render_secret_file(&teams(), &webhook(), Some(&secret(&labels, &entries)));
             assert_eq!(used.map(drop).map_err(|(reason, _)| reason), expected, "{owner:?}");
         }
     }
 
     #[test]
-    fn a_secret_that_is_for_something_else_is_not_read() {
-        let reason = |secret: Option<&Secret>| file(&teams(), &webhook(), secret).map_err(|(reason, _)| reason);
+    fn missing_unlabelled_or_malformed_secret_is_rejected() {
+        let reason =
+            |secret: Option<&Secret>| render_secret_file(&teams(), &webhook(), secret).map_err(|(reason, _)| reason);
         assert_eq!(reason(None), Err("SecretMissing"));
         assert_eq!(
             reason(Some(&secret(&json!({}), &[("key", "whsec_AAAA")]))),

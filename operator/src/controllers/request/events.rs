@@ -4,26 +4,26 @@ use confman_api::principal::Principal;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
 use confman_translate::terms::UNDONE;
 
-use super::status::NOT_LIVE;
+use super::status::NOT_LIVE_MESSAGE;
 use crate::runtime::conditions;
-use crate::runtime::context::Happened;
+use crate::runtime::context::EventSpec;
 
 /// Everything in `new` that is not in `old`.
-pub(super) fn events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<Happened> {
+pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
-    let refused = new
+    let rejected = new
         .refused_reviews
         .iter()
-        .filter(|refused| !old.refused_reviews.contains(refused));
+        .filter(|rejected| !old.refused_reviews.contains(rejected));
     let undo = new.undone.as_ref().filter(|_| old.undone.is_none());
     steps
-        .map(|step| recorded(step, new))
-        .chain(undo.map(undone))
-        .chain(refused.map(review_refused))
+        .map(|step| step_event(step, new))
+        .chain(undo.map(undo_event))
+        .chain(rejected.map(rejected_review_event))
         .collect()
 }
 
-fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
+fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let RecordedStep {
         step: kind,
         actor,
@@ -53,7 +53,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         },
         "Superseded" if status.base_versions.is_some() && is_ready => (
             "AlreadyApplied",
-            format!("{actor} resubmitted a change set that was published: {NOT_LIVE}"),
+            format!("{actor} resubmitted a change set that was published: {NOT_LIVE_MESSAGE}"),
         ),
         "Published" if is_approved => ("Published", format!("published as version {version} by {actor}")),
         "Published" if version == 0 => (
@@ -67,7 +67,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         ),
         "Superseded" if version > 0 => (
             "AlreadyApplied",
-            format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE}"),
+            format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE_MESSAGE}"),
         ),
         // The leader ended it, when its time had come.
         "Superseded" if *actor == Principal::operator().to_string() => {
@@ -79,7 +79,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         }
         other => (other, format!("{} by {actor}", other.to_lowercase())),
     };
-    Happened {
+    EventSpec {
         is_warning: matches!(reason, "RejectionRecorded" | "Superseded" | "AlreadyApplied"),
         reason: reason.to_owned(),
         action: format!("{kind} by {actor}"),
@@ -87,9 +87,9 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
     }
 }
 
-fn undone(Undone { by, time: _, comment }: &Undone) -> Happened {
+fn undo_event(Undone { by, time: _, comment }: &Undone) -> EventSpec {
     let why = comment.as_ref().map(|comment| format!(": {comment}"));
-    Happened {
+    EventSpec {
         is_warning: true,
         reason: UNDONE.to_owned(),
         action: format!("Undo by {by}"),
@@ -97,7 +97,7 @@ fn undone(Undone { by, time: _, comment }: &Undone) -> Happened {
     }
 }
 
-fn review_refused(refused: &RefusedReview) -> Happened {
+fn rejected_review_event(refused: &RefusedReview) -> EventSpec {
     let RefusedReview {
         reviewer,
         decision,
@@ -105,7 +105,7 @@ fn review_refused(refused: &RefusedReview) -> Happened {
         message,
         reviewed_at: _,
     } = refused;
-    Happened {
+    EventSpec {
         is_warning: true,
         reason: "ReviewRefused".to_owned(),
         action: format!("{decision} by {reviewer}: {reason}"),

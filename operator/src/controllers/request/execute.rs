@@ -3,15 +3,15 @@
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};
 use confman_crds::Violation;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use kube::ResourceExt as _;
 
-use super::model::{Done, Observed, Plan, Relay, View};
+use super::model::{Observed, Plan, RelayResult, RequestLookup, ReviewAction};
 use crate::error::Error;
-use crate::node_client::answers::{refused, whether_it_counts};
-use crate::node_client::verdict::{Verdict, verdict};
+use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::node_client::result_cache::{review_cache_key, to_refused_review};
 use crate::runtime::context::Context;
-use crate::runtime::signing::Signing;
+use crate::runtime::signing::StampSigner;
 
 /// Violations in a status, and bytes of each of their texts.
 const MAX_VIOLATIONS: usize = 50;
@@ -21,105 +21,111 @@ const MAX_TEXT_BYTES: usize = 1024;
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&OperatorClient>,
+    client: Option<&OperatorClient>,
     context: &Context,
-) -> Result<Done, Error> {
-    let mut done = Done::default();
-    let Some(courier) = courier else {
-        return Ok(done);
+) -> Result<RelayResult, Error> {
+    let mut result = RelayResult::default();
+    let Some(client) = client else {
+        return Ok(result);
     };
-    let signing = Signing::of(&observed.object, courier, context);
+    let signer = StampSigner::new(&observed.object, client, context);
     let mut is_changed = false;
     match plan {
-        Plan::Nothing | Plan::Wait(..) | Plan::Stall(..) => {}
+        Plan::Deleting | Plan::Wait(..) | Plan::Stall(..) => {}
         Plan::Submit(command) => {
             let mut command = command.clone();
-            let mut outcome = signing.sign(&mut command.requester).await?;
-            if outcome == Verdict::Accepted(()) {
-                outcome = judge(courier.submit(&command).await, "submit the request", &mut done)?;
+            let mut outcome = signer.sign(&mut command.requester).await?;
+            if outcome == CommandResult::Accepted(()) {
+                outcome = record_response(client.submit(&command).await, "submit the request", &mut result)?;
             }
             match outcome {
-                Verdict::Accepted(()) => is_changed = true,
-                Verdict::Refused(reason, message) => done.refused = Some((reason, message)),
+                CommandResult::Accepted(()) => is_changed = true,
+                CommandResult::Refused(reason, message) => result.rejection = Some((reason, message)),
             }
         }
-        Plan::Relay(relays) => {
-            for relay in relays {
-                is_changed |= send(relay.clone(), observed, (courier, &signing), context, &mut done).await?;
+        Plan::Relay(actions) => {
+            for action in actions {
+                is_changed |= relay_review(action.clone(), observed, (client, &signer), context, &mut result).await?;
             }
         }
     }
-    done.request = if is_changed {
-        let read = courier.publish_request(&observed.id).await;
+    result.request = if is_changed {
+        let read = client.publish_request(&observed.id).await;
         read.map_err(Error::node("read the request"))?
-    } else if let View::Known(known) = &observed.view {
-        Some(known.as_ref().clone())
+    } else if let RequestLookup::Found(view) = &observed.view {
+        Some(view.as_ref().clone())
     } else {
         None
     };
-    Ok(done)
+    Ok(result)
 }
 
 /// True if the cluster has taken it.
-async fn send(
-    relay: Relay,
+async fn relay_review(
+    action: ReviewAction,
     observed: &Observed,
-    (courier, signing): (&OperatorClient, &Signing<'_>),
+    (client, signer): (&OperatorClient, &StampSigner<'_>),
     context: &Context,
-    done: &mut Done,
+    result: &mut RelayResult,
 ) -> Result<bool, Error> {
-    let (review, outcome) = match relay {
-        Relay::Refused(refused) => {
-            done.refused_reviews.push(refused);
+    let (review, outcome) = match action {
+        ReviewAction::Rejected(refused) => {
+            result.refused_reviews.push(refused);
             return Ok(false);
         }
-        Relay::Review(review, mut command) => {
-            let mut outcome = signing.sign_review(&mut command).await?;
-            if outcome == Verdict::Accepted(()) {
-                outcome = judge(courier.review(&command).await, "relay a review", done)?;
+        ReviewAction::Review(review, mut command) => {
+            let mut outcome = signer.sign_review(&mut command).await?;
+            if outcome == CommandResult::Accepted(()) {
+                outcome = record_response(client.review(&command).await, "relay a review", result)?;
             }
             (review, outcome)
         }
-        Relay::Withdraw(review, mut command) => {
-            let mut outcome = Verdict::Accepted(());
+        ReviewAction::Withdraw(review, mut command) => {
+            let mut outcome = CommandResult::Accepted(());
             if let WithdrawCause::ByRequester(stamp) = &mut command.cause {
-                outcome = signing.sign(stamp.as_mut()).await?;
+                outcome = signer.sign(stamp.as_mut()).await?;
             }
-            if outcome == Verdict::Accepted(()) {
-                outcome = judge(courier.withdraw(&command).await, "relay a review", done)?;
+            if outcome == CommandResult::Accepted(()) {
+                outcome = record_response(client.withdraw(&command).await, "relay a review", result)?;
             }
             (review, outcome)
         }
     };
     match outcome {
-        Verdict::Accepted(()) => Ok(true),
-        Verdict::Refused(reason, message) => {
-            done.refused_reviews.push(refused(&review, &reason, &message));
-            let (uid, question) = (observed.object.uid(), whether_it_counts(&review, observed.revision));
-            let answer = Verdict::Refused(reason, message);
-            context.answers.remember(&uid.unwrap_or_default(), question, answer);
+        CommandResult::Accepted(()) => Ok(true),
+        CommandResult::Refused(reason, message) => {
+            result
+                .refused_reviews
+                .push(to_refused_review(&review, &reason, &message));
+            let (uid, cache_key) = (observed.object.uid(), review_cache_key(&review, observed.revision));
+            let rejection = CommandResult::Refused(reason, message);
+            context.answers.insert(&uid.unwrap_or_default(), cache_key, rejection);
             Ok(false)
         }
     }
 }
 
 /// The verdict of a node's answer; its schema violations and denied warnings go into `done`.
-fn judge<T>(answer: Result<T, ClientError>, doing: &'static str, done: &mut Done) -> Result<Verdict<()>, Error> {
-    done.violations.extend(violations(&answer));
-    if let Err(ClientError::Refused(Rejection::WarningsDenied { warnings }, _)) = &answer {
-        done.warnings.clone_from(warnings);
+fn record_response<T>(
+    response: Result<T, ClientError>,
+    doing: &'static str,
+    result: &mut RelayResult,
+) -> Result<CommandResult<()>, Error> {
+    result.violations.extend(schema_violations(&response));
+    if let Err(ClientError::Refused(Rejection::WarningsDenied { warnings }, _)) = &response {
+        result.warnings.clone_from(warnings);
     }
-    Ok(verdict(answer, doing)?.map(drop))
+    Ok(classify_response(response, doing)?.map(drop))
 }
 
 /// What the schema did not allow, if that is why.
-fn violations<T>(answer: &Result<T, ClientError>) -> Vec<Violation> {
-    let Err(ClientError::Refused(Rejection::ValidationFailed { violations }, _)) = answer else {
+fn schema_violations<T>(response: &Result<T, ClientError>) -> Vec<Violation> {
+    let Err(ClientError::Refused(Rejection::ValidationFailed { violations }, _)) = response else {
         return Vec::new();
     };
-    let shown = violations.iter().take(MAX_VIOLATIONS).map(|violation| Violation {
-        pointer: cut(&violation.pointer, MAX_TEXT_BYTES),
-        message: cut(&violation.message, MAX_TEXT_BYTES),
+    let truncated = violations.iter().take(MAX_VIOLATIONS).map(|violation| Violation {
+        pointer: truncate(&violation.pointer, MAX_TEXT_BYTES),
+        message: truncate(&violation.message, MAX_TEXT_BYTES),
     });
-    shown.collect()
+    truncated.collect()
 }

@@ -5,7 +5,7 @@ use confman_api::internal::{PublishRequestView, ReviewRequest, SubmitRequest, Wi
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 
-use crate::node_client::answers::Holding;
+use crate::node_client::result_cache::CachedResults;
 
 /// Everything that a plan is made from.
 #[derive(Clone, Debug)]
@@ -15,31 +15,31 @@ pub(crate) struct Observed {
     /// Its UID as an id.
     pub id: RequestId,
     /// What the cluster knows, or why it cannot be asked.
-    pub view: View,
+    pub view: RequestLookup,
     /// Revision of the namespace, as last reported.
     pub revision: Option<i64>,
     /// What the cluster has answered of late.
-    pub answers: Holding,
+    pub cached_results: CachedResults,
 }
 
 /// What the cluster knows.
 #[derive(Clone, Debug)]
-pub(crate) enum View {
+pub(crate) enum RequestLookup {
     /// It was submitted.
-    Known(Box<PublishRequestView>),
+    Found(Box<PublishRequestView>),
     /// It was not.
-    Unknown,
+    NotSubmitted,
     /// It was made for a cluster that this one has taken the place of, and is not among what was kept.
     Lost,
     /// It cannot be asked: reason and message.
-    NotYet(&'static str, String),
+    Unavailable(&'static str, String),
 }
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
     /// The object is going away; the sweep finds it gone.
-    Nothing,
+    Deleting,
     /// Another object must change first: reason and message.
     Wait(&'static str, String),
     /// Nobody can do anything with this object: reason and message.
@@ -47,27 +47,27 @@ pub(crate) enum Plan {
     /// The cluster does not know it yet.
     Submit(Box<SubmitRequest>),
     /// Each review that the cluster has not recorded.
-    Relay(Vec<Relay>),
+    Relay(Vec<ReviewAction>),
 }
 
 /// What to do about one review.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Relay {
+pub(crate) enum ReviewAction {
     /// Tell the cluster.
     Review(Review, Box<ReviewRequest>),
     /// Tell the cluster that the requester takes it back.
     Withdraw(Review, Box<WithdrawRequest>),
     /// It was refused, or cannot even be sent.
-    Refused(RefusedReview),
+    Rejected(RefusedReview),
 }
 
 /// What came of it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Done {
+pub(crate) struct RelayResult {
     /// The request as the cluster has it afterwards.
     pub request: Option<PublishRequestView>,
     /// The submission was refused: reason and message.
-    pub refused: Option<(String, String)>,
+    pub rejection: Option<(String, String)>,
     /// Every review that is refused.
     pub refused_reviews: Vec<RefusedReview>,
     /// What the schema does not allow, where something was refused for that.

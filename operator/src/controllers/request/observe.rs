@@ -5,63 +5,67 @@ use confman_api::ids::RequestId;
 use confman_api::publish_request::Terms;
 use confman_crds::PublishRequest;
 use confman_translate::terms;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use kube::ResourceExt as _;
 
-use super::model::{Observed, View};
+use super::model::{Observed, RequestLookup};
 use crate::error::{Error, with_causes};
 use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
 use crate::runtime::context::Context;
-use crate::runtime::reach::{self, CLUSTER_UNAVAILABLE, Way};
 
 /// What looking brought.
-pub(super) enum Looked {
+pub(super) enum Observation {
     /// The object is gone, or another has its name.
-    Gone,
+    Deleted,
     /// Nobody can read it: why.
     Unreadable(String),
     /// All of it, and a courier where the cluster can be reached.
-    Seen(Box<Observed>, Option<OperatorClient>),
+    Complete(Box<Observed>, Option<OperatorClient>),
 }
 
 /// Looks.
-pub(super) async fn observe(seen: &RequestSummary, context: &Context) -> Result<Looked, Error> {
-    let namespace = seen.namespace().unwrap_or_default();
-    let object = if let Some(object) = as_seen(seen, context) {
+pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Result<Observation, Error> {
+    let namespace = summary.namespace().unwrap_or_default();
+    let object = if let Some(object) = cached_object(summary, context) {
         object
     } else {
-        let api = context.api::<PublishRequest>(&namespace);
-        match api.get_opt(&seen.name_any()).await {
-            Ok(Some(object)) if object.uid() == seen.uid() => object,
-            Ok(Some(_) | None) => return Ok(Looked::Gone),
-            Err(kube::Error::SerdeError(error)) => return Ok(Looked::Unreadable(cut(&error.to_string(), 512))),
+        let api = context.namespaced_api::<PublishRequest>(&namespace);
+        match api.get_opt(&summary.name_any()).await {
+            Ok(Some(object)) if object.uid() == summary.uid() => object,
+            Ok(Some(_) | None) => return Ok(Observation::Deleted),
+            Err(kube::Error::SerdeError(error)) => {
+                return Ok(Observation::Unreadable(truncate(&error.to_string(), 512)));
+            }
             Err(error) => return Err(Error::kubernetes("read the PublishRequest")(error)),
         }
     };
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
-    let way = reach::namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
+    let connection = connect::to_namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
     let version = 1 + u16::from(object.spec.changes.len() > 1);
-    let way = way.and_then(|way| way.needs_version(version, "a change set"));
-    let has_terms = terms::of_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
-    let way = way.and_then(|way| way.needs_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt"));
+    let connection = connection.and_then(|connection| connection.require_version(version, "a change set"));
+    let has_terms = terms::from_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
+    let connection = connection.and_then(|connection| {
+        connection.require_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt")
+    });
     let version = object.spec.expected_revision.map_or(1, |_| 3);
-    let way = way.and_then(|way| way.needs_version(version, "spec.expectedRevision"));
-    let revision = way.as_ref().ok().and_then(|way| way.revision);
-    let (view, courier) = match way {
-        Err((reason, message)) => (View::NotYet(reason, message), None),
-        Ok(Way {
-            courier, cluster_id, ..
-        }) => {
+    let connection = connection.and_then(|connection| connection.require_version(version, "spec.expectedRevision"));
+    let revision = connection.as_ref().ok().and_then(|connection| connection.revision);
+    let (view, client) = match connection {
+        Err((reason, message)) => (RequestLookup::Unavailable(reason, message), None),
+        Ok(ClusterConnection { client, cluster_id, .. }) => {
             let stamp = object.spec.requested_by.as_ref().filter(|by| !by.signature.is_empty());
-            let view = match courier.publish_request(&id).await {
-                Ok(Some(known)) => View::Known(Box::new(known)),
-                Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => View::Lost,
-                Ok(None) => View::Unknown,
-                Err(error) if error.is_transient() => View::NotYet(CLUSTER_UNAVAILABLE, with_causes(&error)),
+            let view = match client.publish_request(&id).await {
+                Ok(Some(request)) => RequestLookup::Found(Box::new(request)),
+                Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => RequestLookup::Lost,
+                Ok(None) => RequestLookup::NotSubmitted,
+                Err(error) if error.is_transient() => {
+                    RequestLookup::Unavailable(CLUSTER_UNAVAILABLE, with_causes(&error))
+                }
                 Err(error) => return Err(Error::node("read the request")(error)),
             };
-            (view, Some(courier))
+            (view, Some(client))
         }
     };
     let observed = Observed {
@@ -69,14 +73,14 @@ pub(super) async fn observe(seen: &RequestSummary, context: &Context) -> Result<
         id,
         view,
         revision,
-        answers: context.answers.of(&uid),
+        cached_results: context.answers.for_object(&uid),
     };
-    Ok(Looked::Seen(Box::new(observed), courier))
+    Ok(Observation::Complete(Box::new(observed), client))
 }
 
 /// The object as the watch brought it, where that is good enough: not if it is known to have changed since, nor after a failure.
-fn as_seen(seen: &RequestSummary, context: &Context) -> Option<PublishRequest> {
-    let uid = seen.uid()?;
-    let is_newest = context.settled.is_reached(&uid, &seen.resource_version()?);
-    (is_newest && context.backoffs.count(&uid) == 0).then(|| seen.whole())?
+fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
+    let uid = summary.uid()?;
+    let is_newest = context.settled.is_at_least_recorded(&uid, &summary.resource_version()?);
+    (is_newest && context.backoffs.count(&uid) == 0).then(|| summary.full_object())?
 }

@@ -9,13 +9,13 @@ use confman_translate::{changes, inheritance, terms};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Done, Observed, Plan};
+use super::model::{Observed, Plan, RelayResult};
 use crate::error::Error;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::conditions::{self, Wanted};
+use crate::runtime::conditions::{self, ConditionSpec};
+use crate::runtime::connect::NAMESPACE_MISSING;
 use crate::runtime::context::Context;
 use crate::runtime::patch;
-use crate::runtime::reach::NAMESPACE_MISSING;
 
 /// The CRD keeps at most this many steps; a request has at most 16 approvals and a handful of others.
 const MAX_STEPS: usize = 64;
@@ -24,15 +24,20 @@ const MAX_APPROVERS: usize = 64;
 const MAX_VIOLATIONS: usize = 50;
 
 /// A request counts as applied before only where its values are not live.
-pub(super) const NOT_LIVE: &str = "its value was changed since and is not live. Reverting a PublishRequest in Git publishes nothing; \
+pub(super) const NOT_LIVE_MESSAGE: &str = "its value was changed since and is not live. Reverting a PublishRequest in Git publishes nothing; \
                                    keep the value in a ConfigSet";
 
 /// The status that follows, reviews as they are; none where there is nothing to say.
-pub(super) fn status(observed: &Observed, plan: &Plan, done: &Done, now: &Time) -> Option<PublishRequestStatus> {
+pub(super) fn compute_status(
+    observed: &Observed,
+    plan: &Plan,
+    result: &RelayResult,
+    now: &Time,
+) -> Option<PublishRequestStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
     let mut next = old.clone();
-    let wanted = match (plan, &done.request, &done.refused) {
-        (Plan::Nothing, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
+    let desired = match (plan, &result.request, &result.rejection) {
+        (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(NAMESPACE_MISSING, message), _, _) if is_open(&old) => {
             let message = format!(
                 "{message}, so it cannot be reviewed here: delete this request, and submit it again where the key is now"
@@ -45,25 +50,25 @@ pub(super) fn status(observed: &Observed, plan: &Plan, done: &Done, now: &Time) 
         (Plan::Stall(reason, message), _, _) => conditions::stalled(reason, message),
         (Plan::Submit(_) | Plan::Relay(_), None, Some((reason, message))) => conditions::stalled(reason, message),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
-            mirror(request, &mut next);
-            next.refused_reviews.clone_from(&done.refused_reviews);
-            conditions_of(request)
+            copy_from_view(request, &mut next);
+            next.refused_reviews.clone_from(&result.refused_reviews);
+            state_conditions(request)
         }
     };
-    if done.request.is_none() {
+    if result.request.is_none() {
         // Somebody else wrote these, or an operator about another object: no cluster says so.
-        clear(&mut next);
-        next.warnings = warnings(&done.warnings);
+        clear_except_reviews(&mut next);
+        next.warnings = to_status_warnings(&result.warnings);
     }
-    next.violations = violations(&old, done);
+    next.violations = current_violations(&old, result);
     let generation = observed.object.meta().generation;
     next.observed_generation = generation;
-    next.conditions = conditions::merge(&old.conditions, &wanted, generation, now);
+    next.conditions = conditions::merge(&old.conditions, &desired, generation, now);
     Some(next)
 }
 
 /// The status while a stamp of the request waits for its signature.
-pub(super) fn unsigned(
+pub(super) fn awaiting_signature(
     observed: &Observed,
     reason: &'static str,
     message: &str,
@@ -72,14 +77,19 @@ pub(super) fn unsigned(
     if observed.object.status.as_ref().is_some_and(is_open) {
         return Some(approval_unknown(observed, reason, message.to_owned(), now));
     }
-    status(observed, &Plan::Wait(reason, message.to_owned()), &Done::default(), now)
+    compute_status(
+        observed,
+        &Plan::Wait(reason, message.to_owned()),
+        &RelayResult::default(),
+        now,
+    )
 }
 
 /// The status of an open request whose reviews cannot be relayed.
 fn approval_unknown(observed: &Observed, reason: &'static str, message: String, now: &Time) -> PublishRequestStatus {
     let mut status = observed.object.status.clone().unwrap_or_default();
-    let wanted = [Wanted::new("Approved", "Unknown", reason, message)];
-    status.conditions = conditions::merge(&status.conditions, &wanted, observed.object.meta().generation, now);
+    let desired = [ConditionSpec::new("Approved", "Unknown", reason, message)];
+    status.conditions = conditions::merge(&status.conditions, &desired, observed.object.meta().generation, now);
     status
 }
 
@@ -88,7 +98,7 @@ fn is_open(status: &PublishRequestStatus) -> bool {
     matches!(status.state.as_deref(), Some("PendingReview" | "Approved"))
 }
 
-fn clear(status: &mut PublishRequestStatus) {
+fn clear_except_reviews(status: &mut PublishRequestStatus) {
     *status = PublishRequestStatus {
         reviews: std::mem::take(&mut status.reviews),
         ..PublishRequestStatus::default()
@@ -96,18 +106,18 @@ fn clear(status: &mut PublishRequestStatus) {
 }
 
 /// What the schema did not allow when it was last asked; a refusal that is remembered is not asked about again.
-fn violations(old: &PublishRequestStatus, done: &Done) -> Vec<Violation> {
-    let is_remembered = |refused: &RefusedReview| refused.reason == "ValidationFailed";
-    let all = if done.violations.is_empty() && done.refused_reviews.iter().any(is_remembered) {
+fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
+    let is_validation_failure = |refused: &RefusedReview| refused.reason == "ValidationFailed";
+    let all = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
         &old.violations
     } else {
-        &done.violations
+        &result.violations
     };
     all.iter().take(MAX_VIOLATIONS).cloned().collect()
 }
 
-fn warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
-    let shown = found
+fn to_status_warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
+    let listed = found
         .iter()
         .take(Warning::MAX_LISTED)
         .map(|warning| confman_crds::Warning {
@@ -115,12 +125,12 @@ fn warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
             key: warning.key.to_string(),
             message: warning.message.clone(),
         });
-    shown.collect()
+    listed.collect()
 }
 
-fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
+fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-    let (counted, required) = approvals(request);
+    let (counted, required) = approval_counts(request);
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
@@ -139,13 +149,13 @@ fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let review = request.review.as_ref();
     // The last one stays once the value that it was made against is no longer retained.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
-        status.diff = Some(changes::text(diff, &request.id));
-        status.effective = inheritance::excerpt(&inheritance::lines(request));
+        status.diff = Some(changes::render_for_status(diff, &request.id));
+        status.effective = inheritance::excerpt(&inheritance::effective_lines(request));
     }
     status.needs_admin = needs_admin(request);
     // The cluster has none for a decided request; the last ones show what the reviewers saw.
     if !request.state.is_final() {
-        status.warnings = warnings(&request.warnings);
+        status.warnings = to_status_warnings(&request.warnings);
     }
     let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
     status.eligible_approvers = eligible.take(MAX_APPROVERS).map(ToString::to_string).collect();
@@ -160,7 +170,7 @@ fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
 }
 
 /// Approvals that count and that are needed: by the rules of now, or of when it was decided.
-fn approvals(request: &PublishRequestView) -> (usize, u8) {
+fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
     match &request.review {
         Some(review) if !request.state.is_final() => (review.approvals_counted.len(), review.approvals_needed),
         Some(_) | None => (request.approvers.len(), request.required_approvals),
@@ -168,47 +178,52 @@ fn approvals(request: &PublishRequestView) -> (usize, u8) {
 }
 
 /// Waiting for people is not `Reconciling`: tools that wait for that would time out.
-fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
-    let accepted = |message: String| Wanted::new("Accepted", "True", "Submitted", message);
+fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
+    let accepted = |message: String| ConditionSpec::new("Accepted", "True", "Submitted", message);
     let last = request.steps.last();
     let comment = last
         .and_then(|step| step.comment.clone())
         .map(|comment| format!(": {comment}"));
-    let ended = |by: &str| {
+    let closed_by = |by: &str| {
         let actor = last.map(|step| step.actor.to_string()).unwrap_or_default();
         format!("{by} {actor}{}", comment.unwrap_or_default())
     };
-    let mut wanted = match request.state {
+    let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
-            return vec![accepted("the cluster has it".to_owned()), waiting(request)];
+            return vec![accepted("the cluster has it".to_owned()), approved_condition(request)];
         }
         RequestState::Published if let Some(undone) = &request.undone => {
-            let message = terms::undone(&undone.by, &undone.at, undone.comment.as_deref());
+            let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
             conditions::stalled(terms::UNDONE, message)
         }
         RequestState::Published => {
             let window = request.undo_until.map(|until| format!("; undo window until {until}"));
             conditions::ready(
                 published_reason(request),
-                published(request) + &window.unwrap_or_default(),
+                published_message(request) + &window.unwrap_or_default(),
             )
         }
-        RequestState::Rejected => conditions::stalled("Rejected", ended("rejected by")),
-        RequestState::Withdrawn => conditions::stalled("Withdrawn", ended("withdrawn by")),
+        RequestState::Rejected => conditions::stalled("Rejected", closed_by("rejected by")),
+        RequestState::Withdrawn => conditions::stalled("Withdrawn", closed_by("withdrawn by")),
         // Manifests that stay in Git are applied again and again: nothing is wrong with the object.
         RequestState::Superseded if request.is_already_applied() => {
-            let mut wanted = conditions::ready("AlreadyApplied", already_applied(request));
-            wanted.push(Wanted::new("Live", "False", "ValueChangedSince", NOT_LIVE));
-            wanted
+            let mut desired = conditions::ready("AlreadyApplied", already_applied_message(request));
+            desired.push(ConditionSpec::new(
+                "Live",
+                "False",
+                "ValueChangedSince",
+                NOT_LIVE_MESSAGE,
+            ));
+            desired
         }
         // The leader ended it, when its time had come.
         RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::operator()) => {
             conditions::stalled("Superseded", last.comment.clone().unwrap_or_default())
         }
-        RequestState::Superseded => conditions::stalled("Superseded", ended("approved too late by")),
+        RequestState::Superseded => conditions::stalled("Superseded", closed_by("approved too late by")),
     };
-    wanted.push(accepted("the cluster has it".to_owned()));
-    wanted
+    desired.push(accepted("the cluster has it".to_owned()));
+    desired
 }
 
 fn needs_admin(request: &PublishRequestView) -> bool {
@@ -216,7 +231,7 @@ fn needs_admin(request: &PublishRequestView) -> bool {
 }
 
 /// Why approving an open request would publish nothing.
-fn outdated(request: &PublishRequestView) -> Option<String> {
+fn outdated_message(request: &PublishRequestView) -> Option<String> {
     let review = request.review.as_ref()?;
     if let Some(last) = review.last_version.filter(|last| *last != request.base_version) {
         return Some(format!(
@@ -241,10 +256,10 @@ fn outdated(request: &PublishRequestView) -> Option<String> {
 }
 
 /// What an open request waits for.
-fn waiting(request: &PublishRequestView) -> Wanted {
+fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
-    let (reason, message) = match outdated(request) {
+    let (reason, message) = match outdated_message(request) {
         Some(why) => ("Outdated", format!("{why}. Withdraw it and submit it again")),
         None if is_approved && let Some(held) = held => (held.reason.as_str(), format!("approved; {}", held.message)),
         None if is_approved => {
@@ -252,12 +267,12 @@ fn waiting(request: &PublishRequestView) -> Wanted {
             ("WaitingForPublisher", message.to_owned())
         }
         None => {
-            let (counted, required) = approvals(request);
+            let (counted, required) = approval_counts(request);
             let mut parts = vec![format!(
                 "{counted} of {required} approvals; status.eligibleApprovers says who can give them"
             )];
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
-            parts.extend(terms::describe(terms::of_view(request)));
+            parts.extend(terms::describe(terms::from_view(request)));
             parts.extend(
                 held.filter(|held| held.reason == terms::FROZEN)
                     .map(|held| held.message.clone()),
@@ -265,7 +280,7 @@ fn waiting(request: &PublishRequestView) -> Wanted {
             ("WaitingForReviews", parts.join("; "))
         }
     };
-    Wanted::new(
+    ConditionSpec::new(
         "Approved",
         if is_approved { "True" } else { "Unknown" },
         reason,
@@ -278,7 +293,7 @@ fn published_reason(request: &PublishRequestView) -> &'static str {
     if approved { "Published" } else { "AlreadyPublished" }
 }
 
-fn published(request: &PublishRequestView) -> String {
+fn published_message(request: &PublishRequestView) -> String {
     if !request.changes.is_empty() {
         return format!(
             "all {} keys of {} are as requested",
@@ -300,7 +315,7 @@ fn published(request: &PublishRequestView) -> String {
     }
 }
 
-fn already_applied(request: &PublishRequestView) -> String {
+fn already_applied_message(request: &PublishRequestView) -> String {
     let version = request
         .published_version
         .map(|version| format!(", as version {version}"));
@@ -313,23 +328,27 @@ fn already_applied(request: &PublishRequestView) -> String {
 /// Writes it, if it is not there already, over the object as it was `read`. Gives the version of the object that shows it and
 /// nothing new by anybody else.
 pub(super) async fn write(
-    seen: &RequestSummary,
-    read: Option<String>,
+    summary: &RequestSummary,
+    read_version: Option<String>,
     (old, status): (Option<&PublishRequestStatus>, &PublishRequestStatus),
     context: &Context,
 ) -> Result<Option<String>, Error> {
-    let namespace = seen.namespace().unwrap_or_default();
+    let namespace = summary.namespace().unwrap_or_default();
     // The answer of the API server is not parsed further than the watch is: it may be too deep.
-    let api = context.api::<RequestSummary>(&namespace);
-    patch::status_since(&api, seen, read, old, status).await
+    let api = context.namespaced_api::<RequestSummary>(&namespace);
+    patch::status_with_version(&api, summary, read_version, old, status).await
 }
 
 /// The status of an object that nobody can read. Always the same one: what is there already cannot be read either, and a
 /// status that changes each time would wake the controller each time.
-pub(super) fn unreadable(seen: &RequestSummary, why: &str) -> PublishRequestStatus {
+pub(super) fn unreadable(summary: &RequestSummary, why: &str) -> PublishRequestStatus {
     let message = format!("the object cannot be read: {why}. Delete it; admission refuses such objects where it runs");
-    let generation = seen.meta().generation;
-    let since = seen.meta().creation_timestamp.clone().unwrap_or_else(conditions::now);
+    let generation = summary.meta().generation;
+    let since = summary
+        .meta()
+        .creation_timestamp
+        .clone()
+        .unwrap_or_else(conditions::now);
     PublishRequestStatus {
         observed_generation: generation,
         conditions: conditions::merge(&[], &conditions::stalled("Unreadable", message), generation, &since),

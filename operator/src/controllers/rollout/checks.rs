@@ -10,26 +10,26 @@ use confman_api::safeguards::{CheckRule, Threshold};
 use confman_crds::{CheckState, CheckStatus};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, duration, elapsed, time};
-use super::health::{RECOVERY, Signal, grace};
+use super::facts::{Actions, Facts, elapsed_or_start, parse_time, to_duration};
+use super::health::{HealthSignal, RECOVERY_PERIOD, grace_period};
 use crate::runtime::prometheus::Query;
 
 /// Time between two evaluations of a check.
-const INTERVAL: SignedDuration = SignedDuration::from_secs(10);
+const EVALUATION_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// Consecutive breaches that fail a check.
 const MAX_BREACHES: i32 = 3;
 /// Interruptions from which a check that never fails is reported as blocking.
-const UNSTABLE: i32 = 3;
+const FLAPPING_THRESHOLD: i32 = 3;
 /// How far before a change a breach counts as failing already.
-const BASELINE: SignedDuration = SignedDuration::from_mins(1);
+const BASELINE_WINDOW: SignedDuration = SignedDuration::from_mins(1);
 /// How long a check may give no result before that breaks the soak, and an error before it blocks.
-const TOLERATED: SignedDuration = SignedDuration::from_secs(20);
+const NO_RESULT_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(20);
 /// A longer time between two evaluations, as when the operator was down, breaks the soak.
-const MAX_GAP: SignedDuration = SignedDuration::from_mins(1);
+const MAX_EVALUATION_GAP: SignedDuration = SignedDuration::from_mins(1);
 
 /// What all checks of a stage or watch say.
-pub(super) struct Outcome {
-    pub(super) signal: Signal,
+pub(super) struct ChecksOutcome {
+    pub(super) signal: HealthSignal,
     /// The evidence against the change.
     pub(super) failure: Option<String>,
     /// Why a person has to act.
@@ -37,34 +37,38 @@ pub(super) struct Outcome {
 }
 
 /// Evaluates those of `rules` that are due, for a change that pods got at `started`.
-pub(super) fn assess(
+pub(super) fn assess_checks(
     statuses: &mut Vec<CheckStatus>,
     rules: &BTreeMap<String, CheckRule>,
     started: Timestamp,
     deadline: Period,
     facts: &Facts,
     actions: &mut Actions,
-) -> Outcome {
+) -> ChecksOutcome {
     *statuses = rules
         .iter()
-        .map(|(name, rule)| status_of(statuses, name, rule))
+        .map(|(name, rule)| stored_or_new_status(statuses, name, rule))
         .collect();
-    let mut outcome = Outcome {
-        signal: Signal::Healthy,
+    let mut outcome = ChecksOutcome {
+        signal: HealthSignal::Healthy,
         failure: None,
         blocked: None,
     };
     for (status, rule) in statuses.iter_mut().zip(rules.values()) {
         let evaluated = evaluate(status, rule, started, facts, actions);
-        let lasted = elapsed(&mut status.since, facts.now);
+        let lasted = elapsed_or_start(&mut status.since, facts.now);
         let signal = match status.state {
-            CheckState::Passing => Signal::Healthy,
-            CheckState::NoData | CheckState::Error if lasted < TOLERATED => Signal::Unconfirmed,
-            CheckState::Pending | CheckState::Breaching | CheckState::NoData | CheckState::Error => Signal::Broken,
+            CheckState::Passing => HealthSignal::Healthy,
+            CheckState::NoData | CheckState::Error if lasted < NO_RESULT_GRACE_PERIOD => HealthSignal::Unconfirmed,
+            CheckState::Pending | CheckState::Breaching | CheckState::NoData | CheckState::Error => {
+                HealthSignal::Unhealthy
+            }
         };
         outcome.signal = outcome.signal.max(signal).max(evaluated);
-        outcome.failure = outcome.failure.or_else(|| failure(status, rule));
-        outcome.blocked = outcome.blocked.or_else(|| blocked(status, rule, lasted, deadline));
+        outcome.failure = outcome.failure.or_else(|| failure_message(status, rule));
+        outcome.blocked = outcome
+            .blocked
+            .or_else(|| blocked_message(status, rule, lasted, deadline));
     }
     outcome
 }
@@ -73,7 +77,7 @@ pub(super) fn assess(
 pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
     let mut is_failing = false;
     for rule in rules.values() {
-        is_failing |= match sample(baseline(rule, facts.now), facts, actions) {
+        is_failing |= match get_or_request_samples(baseline_query(rule, facts.now), facts, actions) {
             Some(result) => result
                 .iter()
                 .flatten()
@@ -82,29 +86,33 @@ pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &F
         };
     }
     if is_failing {
-        actions.requeue_within(INTERVAL.unsigned_abs());
+        actions.requeue_within(EVALUATION_INTERVAL.unsigned_abs());
     }
     is_failing
 }
 
 /// Prometheus keeps the past, so the baseline can be read at any time after the change.
-fn baseline(rule: &CheckRule, started: Timestamp) -> Query {
+fn baseline_query(rule: &CheckRule, started: Timestamp) -> Query {
     Query {
         promql: rule.query.clone(),
-        start: started.checked_sub(BASELINE).unwrap_or(started),
+        start: started.checked_sub(BASELINE_WINDOW).unwrap_or(started),
         end: started,
     }
 }
 
 /// The result of `query`; none until the controller has read it.
-fn sample<'a>(query: Query, facts: &'a Facts, actions: &mut Actions) -> Option<&'a Result<Vec<f64>, String>> {
+fn get_or_request_samples<'a>(
+    query: Query,
+    facts: &'a Facts,
+    actions: &mut Actions,
+) -> Option<&'a Result<Vec<f64>, String>> {
     let found = facts.samples.get(&query);
-    actions.needs.queries.extend(found.is_none().then_some(query));
+    actions.missing.queries.extend(found.is_none().then_some(query));
     found
 }
 
 /// The status of a check; a new one if its rule has changed.
-fn status_of(all: &[CheckStatus], name: &str, rule: &CheckRule) -> CheckStatus {
+fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> CheckStatus {
     let threshold = rule.threshold.to_string();
     let is_same = |it: &&CheckStatus| it.name == name && it.query == rule.query && it.threshold == threshold;
     all.iter().find(is_same).cloned().unwrap_or_else(|| CheckStatus {
@@ -122,21 +130,21 @@ fn evaluate(
     started: Timestamp,
     facts: &Facts,
     actions: &mut Actions,
-) -> Signal {
-    let age = time(status.checked_at.as_ref()).map(|at| facts.now.duration_since(at));
-    if let Some(age) = age.filter(|age| *age < INTERVAL) {
-        actions.requeue_within((INTERVAL - age).unsigned_abs());
-        return Signal::Healthy;
+) -> HealthSignal {
+    let age = parse_time(status.checked_at.as_ref()).map(|at| facts.now.duration_since(at));
+    if let Some(age) = age.filter(|age| *age < EVALUATION_INTERVAL) {
+        actions.requeue_within((EVALUATION_INTERVAL - age).unsigned_abs());
+        return HealthSignal::Healthy;
     }
     let is_new = status.failed_before.is_none();
-    let before = is_new.then(|| sample(baseline(rule, started), facts, actions));
+    let before = is_new.then(|| get_or_request_samples(baseline_query(rule, started), facts, actions));
     let current = Query {
         promql: rule.query.clone(),
         start: facts.now,
         end: facts.now,
     };
-    let result = match (before, sample(current, facts, actions)) {
-        (Some(None), _) | (_, None) => return Signal::Unconfirmed,
+    let result = match (before, get_or_request_samples(current, facts, actions)) {
+        (Some(None), _) | (_, None) => return HealthSignal::Unconfirmed,
         (Some(Some(error @ Err(_))), _) => error,
         (Some(Some(Ok(before))), Some(result)) => {
             status.failed_before = Some(before.iter().any(|value| rule.threshold.is_breached_by(*value)));
@@ -144,16 +152,20 @@ fn evaluate(
         }
         (None, Some(result)) => result,
     };
-    let has_gap = age.is_some_and(|age| age > MAX_GAP);
+    let has_gap = age.is_some_and(|age| age > MAX_EVALUATION_GAP);
     if has_gap {
         status.breaches = 0;
     }
-    record(status, rule, result, facts.now);
-    actions.requeue_within(INTERVAL.unsigned_abs());
-    if has_gap { Signal::Broken } else { Signal::Healthy }
+    record_result(status, rule, result, facts.now);
+    actions.requeue_within(EVALUATION_INTERVAL.unsigned_abs());
+    if has_gap {
+        HealthSignal::Unhealthy
+    } else {
+        HealthSignal::Healthy
+    }
 }
 
-fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
+fn record_result(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
     // A ratio without traffic is NaN.
     let values = result.iter().flatten().copied().filter(|value| !value.is_nan());
     let worst = match rule.threshold {
@@ -168,7 +180,8 @@ fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, 
     };
     let has_no_result = |state| matches!(state, CheckState::NoData | CheckState::Error);
     if state == CheckState::Passing {
-        let was_missing = has_no_result(status.state) && elapsed(&mut status.since, now) >= TOLERATED;
+        let was_missing =
+            has_no_result(status.state) && elapsed_or_start(&mut status.since, now) >= NO_RESULT_GRACE_PERIOD;
         let was_broken = was_missing || status.state == CheckState::Breaching;
         status.interruptions = status.interruptions.saturating_add(was_broken.into());
     }
@@ -186,7 +199,7 @@ fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, 
     (status.state, status.checked_at) = (state, Some(now.to_string()));
 }
 
-fn breach(status: &CheckStatus, rule: &CheckRule) -> String {
+fn describe_breach(status: &CheckStatus, rule: &CheckRule) -> String {
     let side = match rule.threshold {
         Threshold::Max(_) => "above",
         Threshold::Min(_) => "below",
@@ -199,29 +212,29 @@ fn describe(status: &CheckStatus, what: &str) -> String {
     format!("check {} {what} (query: {})", status.name, status.query)
 }
 
-fn failure(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
+fn failure_message(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
     let has_failed = status.breaches >= MAX_BREACHES && status.failed_before == Some(false);
     has_failed.then(|| {
         describe(
             status,
-            &format!("{}, {MAX_BREACHES} times in a row", breach(status, rule)),
+            &format!("{}, {MAX_BREACHES} times in a row", describe_breach(status, rule)),
         )
     })
 }
 
-fn blocked(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {
+fn blocked_message(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {
     // New pods have no rate until their second scrape, and a fix takes a moment to show.
-    let is_overdue = lasted > grace(deadline);
+    let is_overdue = lasted > grace_period(deadline);
     let what = match status.state {
-        CheckState::Error if lasted >= TOLERATED => {
+        CheckState::Error if lasted >= NO_RESULT_GRACE_PERIOD => {
             format!("cannot be evaluated: {}", status.error.as_deref().unwrap_or_default())
         }
         CheckState::NoData if is_overdue => "has no data".to_owned(),
         CheckState::Breaching if status.failed_before == Some(true) && is_overdue => {
-            format!("{}, and was failing before the change", breach(status, rule))
+            format!("{}, and was failing before the change", describe_breach(status, rule))
         }
-        CheckState::Passing if lasted >= duration(RECOVERY) => return None,
-        _ if status.interruptions >= UNSTABLE && failure(status, rule).is_none() => {
+        CheckState::Passing if lasted >= to_duration(RECOVERY_PERIOD) => return None,
+        _ if status.interruptions >= FLAPPING_THRESHOLD && failure_message(status, rule).is_none() => {
             "keeps breaching or losing its data, so the soak never ends".to_owned()
         }
         CheckState::Pending | CheckState::Passing | CheckState::Breaching | CheckState::NoData | CheckState::Error => {

@@ -7,14 +7,16 @@ use confman_crds::RolloutStatus;
 
 use super::facts::Step;
 use super::observed::Observed;
-use crate::controllers::config_map::plan::{self as config_map, Trouble, Write, digest, files_of};
-use crate::controllers::config_map::snapshot;
+use crate::controllers::config_map::plan::{
+    self as config_map, ConfigMapWrite, ProjectionFailure, content_digest, to_projection,
+};
+use crate::controllers::config_map::snapshot_name;
 
 /// The reason of trouble that does not stop a rollout.
 pub(super) const CONTENT_LOST: &str = "ContentLost";
 
 /// The log index of each content that `status` names, by digest.
-fn named(status: &RolloutStatus) -> BTreeMap<&String, i64> {
+fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
     let good = status.last_good.iter().filter(|good| !good.digest.is_empty());
     let stages = status.stages.iter().map(|stage| (&stage.digest, stage.revision));
     good.map(|good| (&good.digest, good.revision))
@@ -24,56 +26,60 @@ fn named(status: &RolloutStatus) -> BTreeMap<&String, i64> {
 }
 
 /// The snapshots that `status` needs.
-pub(super) fn snapshots(status: &RolloutStatus) -> BTreeSet<String> {
-    let digests = named(status).into_keys();
+pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
+    let digests = referenced_contents(status).into_keys();
     digests
-        .map(|digest| snapshot(&status.config_map_name, digest))
+        .map(|digest| snapshot_name(&status.config_map_name, digest))
         .collect()
 }
 
 /// All content at hand, by its computed digest: an edited `ConfigMap` is the copy of nothing.
-pub(super) fn available(observed: &Observed<'_>) -> BTreeMap<String, Files> {
-    let stored = observed.config_maps.values().map(files_of);
+pub(super) fn available_contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
+    let stored = observed.config_maps.values().map(to_projection);
     let all = stored.chain([observed.live.clone()]);
-    all.map(|files| (digest(&files), files)).collect()
+    all.map(|files| (content_digest(&files), files)).collect()
 }
 
 /// The writes that give each `ConfigMap` the content that `status` names. Snapshots come first, since a stage's `ConfigMap`
 /// may hold the only copy.
-pub(super) fn writes(
+pub(super) fn plan_writes(
     observed: &Observed<'_>,
     status: &RolloutStatus,
     contents: &BTreeMap<String, Files>,
-) -> (Vec<Step>, Vec<Trouble>) {
-    let snapshots = named(status)
+) -> (Vec<Step>, Vec<ProjectionFailure>) {
+    let snapshots = referenced_contents(status)
         .into_iter()
         .filter(|(digest, _)| contents.contains_key(*digest))
-        .map(|(digest, at)| (snapshot(observed.name, digest), digest, at));
+        .map(|(digest, at)| (snapshot_name(observed.name, digest), digest, at));
     let stages = status.stages.iter();
     let stages = stages.map(|stage| (stage.config_map_name.clone(), &stage.digest, stage.revision));
-    let (mut steps, mut troubles) = (Vec::new(), Vec::new());
+    let (mut steps, mut failures) = (Vec::new(), Vec::new());
     for (name, digest, at) in snapshots.chain(stages) {
         let Some(files) = contents.get(digest) else {
             let message = format!(
                 "ConfigMap {name} and its snapshot {} were both edited or deleted. It is written again at its stage's next turn",
-                snapshot(observed.name, digest)
+                snapshot_name(observed.name, digest)
             );
-            troubles.push((CONTENT_LOST, message));
+            failures.push((CONTENT_LOST, message));
             continue;
         };
         let files = Files {
             index: at.unsigned_abs(),
             ..files.clone()
         };
-        match write(observed, &name, &files) {
-            Ok(Write::Nothing) => {}
+        match plan_config_map(observed, &name, &files) {
+            Ok(ConfigMapWrite::UpToDate) => {}
             Ok(write) => steps.push(Step::Write(write)),
-            Err(trouble) => troubles.push(trouble),
+            Err(failure) => failures.push(failure),
         }
     }
-    (steps, troubles)
+    (steps, failures)
 }
 
-pub(super) fn write(observed: &Observed<'_>, name: &str, files: &Files) -> Result<Write, Trouble> {
-    config_map::plan(observed.owner, name, files, observed.config_maps.get(name))
+pub(super) fn plan_config_map(
+    observed: &Observed<'_>,
+    name: &str,
+    files: &Files,
+) -> Result<ConfigMapWrite, ProjectionFailure> {
+    config_map::plan_write(observed.owner, name, files, observed.config_maps.get(name))
 }

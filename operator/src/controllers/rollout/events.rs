@@ -2,11 +2,11 @@
 
 use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
 
-use crate::rollout_phase::{Phase, phase, rollout_blockers, watch_blockers};
-use crate::runtime::context::Happened;
+use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers, watch_blockers};
+use crate::runtime::context::EventSpec;
 
-fn event(reason: &str, action: String, note: String) -> Happened {
-    Happened {
+fn event(reason: &str, action: String, note: String) -> EventSpec {
+    EventSpec {
         is_warning: !matches!(reason, "StageStarted" | "StagePassed" | "RolloutFinished"),
         reason: reason.to_owned(),
         action,
@@ -15,7 +15,7 @@ fn event(reason: &str, action: String, note: String) -> Happened {
 }
 
 /// One for each stage that has begun, failed, passed or returned, and for a rollout that is blocked or has finished.
-pub(super) fn of_rollout(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Happened> {
+pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<EventSpec> {
     let (name, revision) = (&new.config_map_name, new.revision);
     let mut events = Vec::new();
     for stage in &new.stages {
@@ -39,10 +39,10 @@ pub(super) fn of_rollout(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Happen
     }
     let action = format!("Roll out revision {revision} of {name}");
     match (phase(old), phase(new)) {
-        (Phase::Running, Phase::Blocked) => {
+        (RolloutPhase::Running, RolloutPhase::Blocked) => {
             events.push(event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
         }
-        (Phase::Running, Phase::Complete) => {
+        (RolloutPhase::Running, RolloutPhase::Complete) => {
             let note = format!("all stages of {name} run revision {revision}");
             events.push(event("RolloutFinished", action, note));
         }
@@ -52,7 +52,7 @@ pub(super) fn of_rollout(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Happen
 }
 
 /// One for a watch that has failed or is blocked.
-pub(super) fn of_watch(old: &WatchProgress, new: &WatchProgress) -> Option<Happened> {
+pub(super) fn watch_event(old: &WatchProgress, new: &WatchProgress) -> Option<EventSpec> {
     let action = format!("Watch revision {}", new.revision);
     if let (Some(failure), None) = (&new.failure, &old.failure) {
         return Some(event("RolloutFailed", action, failure.clone()));

@@ -7,43 +7,43 @@ use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
 use confman_crds::{ROLLOUT_RESTART, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef};
 use confman_translate::rollout::stages;
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::json;
 
-use super::contents::snapshots;
+use super::contents::required_snapshots;
 use super::facts::Step;
-use super::observe::Owner;
+use super::observe::RolloutOwner;
 use super::observed::Observed;
 use super::plan::{record_blocked, record_restart, record_undo};
-use super::progress::Progress;
+use super::progress::RolloutProgress;
 use super::{blame, events};
-use crate::controllers::config_map::{self, is_snapshot};
+use crate::controllers::config_map::{self, is_snapshot_name};
 use crate::error::Error;
-use crate::node_client::verdict::{Verdict, verdict};
-use crate::runtime::context::{Context, Happened, ROLLOUT};
+use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::runtime::context::{Context, EventSpec, ROLLOUT_ROLE};
 
 /// Owner of the restart annotation, and of nothing else.
-const RESTARTER: &str = "confman-rollout";
+const RESTART_FIELD_MANAGER: &str = "confman-rollout";
 /// The nodes take 2 KiB.
 const MAX_CAUSE_BYTES: usize = 2000;
 
 /// Stores `status`, and takes the `steps` of a rollout.
-pub(super) async fn rollout(
-    owner: &Owner<'_>,
+pub(super) async fn execute_rollout(
+    owner: &RolloutOwner<'_>,
     observed: &Observed<'_>,
     mut status: RolloutStatus,
     steps: Vec<Step>,
-    progress: &mut Progress,
+    progress: &mut RolloutProgress,
 ) -> Result<(), Error> {
     let (context, namespace) = (owner.context, owner.namespace());
     progress.store_rollout(&status, owner).await?;
-    let events = observed.stored.as_ref().map(|old| events::of_rollout(old, &status));
+    let events = observed.stored.as_ref().map(|old| events::rollout_events(old, &status));
     for event in events.unwrap_or_default() {
-        context.tell(owner.object, event).await;
+        context.publish_event(owner.object, event).await;
     }
     let mut is_denied = false;
     for step in steps {
@@ -52,16 +52,16 @@ pub(super) async fn rollout(
             Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => {}
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
-                    record_blocked(&mut status, config_map::denial(error, owner.object, context)?);
+                    record_blocked(&mut status, config_map::classify_denial(error, owner.object, context)?);
                     is_denied = true;
                 }
             }
             Step::Restart { workload, uid, restart } => {
-                let patched = annotate(&namespace, (&workload, &uid), &restart, context).await;
+                let patched = set_restart_annotation(&namespace, (&workload, &uid), &restart, context).await;
                 record_restart(
                     &mut status,
                     &workload,
-                    denial(&workload.to_string(), patched)?.as_deref(),
+                    restart_denial(&workload.to_string(), patched)?.as_deref(),
                 );
             }
             Step::DeletePod { workload, name, uid } => {
@@ -69,12 +69,12 @@ pub(super) async fn rollout(
                 record_restart(
                     &mut status,
                     &workload,
-                    denial(&format!("pod {name}"), deleted)?.as_deref(),
+                    restart_denial(&format!("pod {name}"), deleted)?.as_deref(),
                 );
             }
             Step::Undo { id, digest, cause } => {
-                let refusal = undo(owner, &id, digest, &cause).await?;
-                record_undo(&mut status, id.as_str(), refusal.as_deref());
+                let rejection = undo_request(owner, &id, digest, &cause).await?;
+                record_undo(&mut status, id.as_str(), rejection.as_deref());
             }
         }
         progress.store_rollout(&status, owner).await?;
@@ -85,50 +85,50 @@ pub(super) async fn rollout(
 /// Deletes the snapshots and stage `ConfigMap`s that the rollouts `before` had, and that neither those `after` nor a plain
 /// projection has.
 pub(super) async fn delete_unused(
-    owner: &Owner<'_>,
+    owner: &RolloutOwner<'_>,
     before: &[RolloutStatus],
     after: &[RolloutStatus],
 ) -> Result<(), Error> {
     let names = |rollouts: &[RolloutStatus]| -> BTreeSet<String> {
         let stages = rollouts.iter().flat_map(|rollout| &rollout.stages);
         let stages = stages.map(|stage| stage.config_map_name.clone());
-        stages.chain(rollouts.iter().flat_map(snapshots)).collect()
+        stages.chain(rollouts.iter().flat_map(required_snapshots)).collect()
     };
-    let (had, mut kept) = (names(before), names(after));
+    let (previous, mut in_use) = (names(before), names(after));
     for (index, projection) in owner.object.spec.projections.iter().enumerate() {
         let stages = stages(index, projection).unwrap_or_default();
-        kept.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
-        kept.extend(stages.into_iter().map(|stage| stage.config_map));
+        in_use.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
+        in_use.extend(stages.into_iter().map(|stage| stage.config_map));
     }
-    if had.is_subset(&kept) {
+    if previous.is_subset(&in_use) {
         return Ok(());
     }
     // Also snapshots that were left when the operator stopped just here.
-    let is_stale = |name: &str| before.iter().any(|it| is_snapshot(&it.config_map_name, name));
-    let is_unused = |name: &str| !kept.contains(name) && (had.contains(name) || is_stale(name));
-    config_map::delete_own(owner.object, is_unused, owner.context).await
+    let is_stale = |name: &str| before.iter().any(|it| is_snapshot_name(&it.config_map_name, name));
+    let is_unused = |name: &str| !in_use.contains(name) && (previous.contains(name) || is_stale(name));
+    config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
 
 /// Stores `next`, and takes the `steps` of a watch, which restarts nothing.
-pub(super) async fn watch(
-    owner: &Owner<'_>,
+pub(super) async fn execute_watch(
+    owner: &RolloutOwner<'_>,
     old: &WatchProgress,
     mut next: WatchProgress,
     steps: Vec<Step>,
-    progress: &mut Progress,
+    progress: &mut RolloutProgress,
 ) -> Result<(), Error> {
     progress.store_watch(&next, owner).await?;
-    if let Some(event) = events::of_watch(old, &next) {
-        owner.context.tell(owner.object, event).await;
+    if let Some(event) = events::watch_event(old, &next) {
+        owner.context.publish_event(owner.object, event).await;
     }
     for step in steps {
         if let Step::Undo { id, digest, cause } = step {
-            let refusal = undo(owner, &id, digest, &cause).await?;
+            let rejection = undo_request(owner, &id, digest, &cause).await?;
             blame::record_undo(
                 &mut next.pending_undos,
                 &mut next.failure,
                 id.as_str(),
-                refusal.as_deref(),
+                rejection.as_deref(),
             );
             progress.store_watch(&next, owner).await?;
         }
@@ -137,15 +137,15 @@ pub(super) async fn watch(
 }
 
 /// Why the API server does not let `what` be restarted. That holds up neither other workloads nor an undo.
-fn denial(what: &str, answer: kube::Result<()>) -> Result<Option<String>, Error> {
-    match answer {
+fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
+    match response {
         Ok(()) => Ok(None),
         // It was replaced meanwhile.
-        Err(kube::Error::Api(answer)) if matches!(answer.code, 404 | 409) => Ok(None),
-        Err(kube::Error::Api(answer)) if matches!(answer.code, 400 | 403 | 422) => {
+        Err(kube::Error::Api(response)) if matches!(response.code, 404 | 409) => Ok(None),
+        Err(kube::Error::Api(response)) if matches!(response.code, 400 | 403 | 422) => {
             let message = format!(
-                "{what} cannot be restarted: {}. Bind ClusterRole {ROLLOUT} here, or allow this in the policy that denies it",
-                answer.message
+                "{target} cannot be restarted: {}. Bind ClusterRole {ROLLOUT_ROLE} here, or allow this in the policy that denies it",
+                response.message
             );
             Ok(Some(message))
         }
@@ -153,7 +153,7 @@ fn denial(what: &str, answer: kube::Result<()>) -> Result<Option<String>, Error>
     }
 }
 
-async fn annotate(
+async fn set_restart_annotation(
     namespace: &str,
     (workload, uid): (&WorkloadRef, &str),
     restart: &str,
@@ -161,18 +161,18 @@ async fn annotate(
 ) -> kube::Result<()> {
     let template = json!({"metadata": {"annotations": {ROLLOUT_RESTART: restart}}});
     let patch = Patch::Merge(json!({"metadata": {"uid": uid}, "spec": {"template": template}}));
-    let (name, params) = (&workload.name, PatchParams::apply(RESTARTER));
+    let (name, params) = (&workload.name, PatchParams::apply(RESTART_FIELD_MANAGER));
     match workload.kind {
         WorkloadKind::Deployment => {
-            let api = context.api::<Deployment>(namespace);
+            let api = context.namespaced_api::<Deployment>(namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
         WorkloadKind::StatefulSet => {
-            let api = context.api::<StatefulSet>(namespace);
+            let api = context.namespaced_api::<StatefulSet>(namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
         WorkloadKind::DaemonSet => {
-            let api = context.api::<DaemonSet>(namespace);
+            let api = context.namespaced_api::<DaemonSet>(namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
     }
@@ -183,43 +183,52 @@ async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context)
         uid: Some(uid),
         resource_version: None,
     });
-    context.api::<Pod>(namespace).delete(name, &params).await.map(drop)
+    context
+        .namespaced_api::<Pod>(namespace)
+        .delete(name, &params)
+        .await
+        .map(drop)
 }
 
 /// Undoes a request, and says so on `owner`. Gives the nodes' reason if they refuse.
-async fn undo(owner: &Owner<'_>, id: &RequestId, digest: Digest, cause: &str) -> Result<Option<String>, Error> {
+async fn undo_request(
+    owner: &RolloutOwner<'_>,
+    id: &RequestId,
+    digest: Digest,
+    cause: &str,
+) -> Result<Option<String>, Error> {
     let context = owner.context;
     let failed = FailedRollout {
         namespace: owner.path.clone(),
         digest,
-        cause: cut(cause, MAX_CAUSE_BYTES),
+        cause: truncate(cause, MAX_CAUSE_BYTES),
     };
-    let refusal = match verdict(owner.nodes.undo_rollout(id, failed).await, "undo a request")? {
-        Verdict::Accepted(_) => None,
-        Verdict::Refused(_, message) => Some(message),
+    let rejection = match classify_response(owner.node_client.undo_rollout(id, failed).await, "undo a request")? {
+        CommandResult::Accepted(_) => None,
+        CommandResult::Refused(_, message) => Some(message),
     };
     let request = context
         .known
         .requests
-        .find(|seen| seen.metadata.uid.as_deref() == Some(id.as_str()));
+        .find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
     let name = request.as_ref().map_or(id.to_string(), |request| request.name_any());
-    let (reason, note) = match &refusal {
+    let (reason, note) = match &rejection {
         None => ("AutoUndone", format!("request {name} was undone: {cause}")),
         Some(why) => (
             "AutoUndoRefused",
             format!("request {name} was not undone ({why}): {cause}"),
         ),
     };
-    let happened = Happened {
+    let event = EventSpec {
         is_warning: true,
         reason: reason.to_owned(),
         action: format!("Undo {id}"),
         note,
     };
     // A request that is undone gets its Event from its own controller.
-    if let Some(request) = request.filter(|_| refusal.is_some()) {
-        context.tell(request.as_ref(), happened.clone()).await;
+    if let Some(request) = request.filter(|_| rejection.is_some()) {
+        context.publish_event(request.as_ref(), event.clone()).await;
     }
-    context.tell(owner.object, happened).await;
-    Ok(refusal)
+    context.publish_event(owner.object, event).await;
+    Ok(rejection)
 }

@@ -1,6 +1,6 @@
 //! What rollouts and watches know about workloads and metrics, and what they decide to do.
 //!
-//! Pods and metrics are expensive to read, so a plan names those that it lacks as [`Needs`]. The controller reads them and
+//! Pods and metrics are expensive to read, so a plan names those that it lacks as [`MissingFacts`]. The controller reads them and
 //! plans again, until a plan needs nothing more.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use confman_api::ids::{Period, RequestId};
 use confman_crds::WorkloadRef;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::controllers::config_map::plan::Write;
+use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::runtime::prometheus::Query;
 
 /// Workloads and metrics at one moment.
@@ -35,9 +35,9 @@ pub(super) struct Workload {
     /// The restart annotation of its pod template.
     pub(super) restart: Option<String>,
     /// Digest of its pod template, without what only restarts it.
-    pub(super) template: String,
+    pub(super) template_digest: String,
     /// Why it does not replace all of its pods by itself, and the fix.
-    pub(super) hold: Option<&'static str>,
+    pub(super) update_blocker: Option<&'static str>,
     /// Why its controller cannot create pods.
     pub(super) create_error: Option<String>,
     /// Seconds that a hanging container takes to be killed twice by its liveness probe.
@@ -71,14 +71,14 @@ pub(super) struct Pod {
     pub(super) restart: Option<String>,
     pub(super) state: PodState,
     /// Why it is in that state, unless it is ready.
-    pub(super) why: String,
+    pub(super) message: String,
     /// Its `Ready` condition. A crash-looping pod has it now and then.
     pub(super) is_ready: bool,
-    pub(super) created: Timestamp,
+    pub(super) created_at: Timestamp,
     /// When its readiness last changed, a container last started or exited, or its deletion began.
-    pub(super) changed: Timestamp,
+    pub(super) changed_at: Timestamp,
     /// The last exit of one of its containers.
-    pub(super) exit: Option<Exit>,
+    pub(super) last_exit: Option<ContainerExit>,
 }
 
 /// Only `Starting`, `LostReadiness`, `Crashing` and `Evicted` say anything about the configuration that a pod runs.
@@ -100,15 +100,15 @@ pub(super) enum PodState {
 
 /// How a container ended.
 #[derive(Clone, Debug)]
-pub(super) struct Exit {
+pub(super) struct ContainerExit {
     /// When that run of it began, and so read its configuration.
-    pub(super) started: Timestamp,
-    pub(super) why: String,
+    pub(super) started_at: Timestamp,
+    pub(super) message: String,
 }
 
 /// Facts that a plan lacked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Needs {
+pub(super) struct MissingFacts {
     pub(super) pods: BTreeSet<WorkloadRef>,
     pub(super) queries: BTreeSet<Query>,
 }
@@ -119,7 +119,7 @@ pub(super) struct Actions {
     /// Taken in order, after the status is stored.
     pub(super) steps: Vec<Step>,
     /// Unless this is empty, the plan is only a draft.
-    pub(super) needs: Needs,
+    pub(super) missing: MissingFacts,
     /// When to reconcile again: workloads, pods and metrics are polled.
     pub(super) requeue: Option<Duration>,
 }
@@ -130,9 +130,9 @@ impl Actions {
     }
 
     /// Asks for the pods of `workload`, unless they are listed.
-    pub(super) fn need_pods(&mut self, name: &WorkloadRef, workload: &Workload) {
+    pub(super) fn request_pods(&mut self, name: &WorkloadRef, workload: &Workload) {
         if workload.pods.is_none() {
-            self.needs.pods.insert(name.clone());
+            self.missing.pods.insert(name.clone());
         }
     }
 }
@@ -141,7 +141,7 @@ impl Actions {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Step {
     /// Write a stage's `ConfigMap` or a snapshot.
-    Write(Write),
+    Write(ConfigMapWrite),
     /// Set the restart annotation of a pod template.
     Restart {
         workload: WorkloadRef,
@@ -163,22 +163,22 @@ pub(super) enum Step {
 }
 
 /// A log index as the status stores it.
-pub(super) fn revision(index: u64) -> i64 {
+pub(super) fn to_revision(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
 /// A time of the status.
-pub(super) fn time(text: Option<&String>) -> Option<Timestamp> {
+pub(super) fn parse_time(text: Option<&String>) -> Option<Timestamp> {
     text?.parse().ok()
 }
 
 /// The time since `start`, which becomes `now` if it is unset.
-pub(super) fn elapsed(start: &mut Option<String>, now: Timestamp) -> SignedDuration {
-    let since = time(start.as_ref()).unwrap_or(now);
+pub(super) fn elapsed_or_start(start: &mut Option<String>, now: Timestamp) -> SignedDuration {
+    let since = parse_time(start.as_ref()).unwrap_or(now);
     *start = Some(since.to_string());
     now.duration_since(since)
 }
 
-pub(super) fn duration(period: Period) -> SignedDuration {
+pub(super) fn to_duration(period: Period) -> SignedDuration {
     SignedDuration::from_secs(period.as_secs().into())
 }

@@ -9,22 +9,22 @@ use confman_api::ids::Period;
 use confman_crds::{DeliveryState as State, ReadyPods, WorkloadRef, WorkloadStatus};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Pod, PodState, Workload, duration, elapsed, time};
+use super::facts::{Actions, Pod, PodState, Workload, elapsed_or_start, parse_time, to_duration};
 
 /// Restarts and losses of readiness at which a workload fails.
 const MAX_INTERRUPTIONS: i32 = 3;
 /// Pods that lose readiness within this time of each other count as one interruption.
-const ONE_INTERRUPTION: SignedDuration = SignedDuration::from_secs(30);
+const INTERRUPTION_WINDOW: SignedDuration = SignedDuration::from_secs(30);
 /// How long an obstacle may last before it is reported as blocking: adding a node takes about this long.
-const OBSTACLE_GRACE: Period = Period::from_secs(120);
+const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
 /// A pod that is unready for no longer than this does not make its workload unhealthy.
-const BRIEFLY_UNREADY: SignedDuration = SignedDuration::from_mins(1);
+const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
 /// Time between two polls of pods that are being replaced.
-const ROLLING_POLL: Duration = Duration::from_secs(2);
+const ROLLING_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Time between two polls of pods that soak or bake.
-pub(super) const SOAK_POLL: Duration = Duration::from_secs(5);
+pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a failure must be gone before it is cleared: a crash-looping pod is ready now and then.
-pub(super) const RECOVERY: Period = Period::from_secs(60);
+pub(super) const RECOVERY_PERIOD: Period = Period::from_secs(60);
 
 /// Stands for each workload while none of them exists: Argo CD and Flux install an application only once its configuration is
 /// healthy.
@@ -36,17 +36,17 @@ pub(super) static NOT_INSTALLED: LazyLock<Workload> = LazyLock::new(|| Workload 
 
 /// What an observation means for the clock of a soak or bake. The worst of several counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Signal {
+pub(super) enum HealthSignal {
     Healthy,
     /// The clock keeps running, but neither starts nor ends.
     Unconfirmed,
     /// The clock starts anew.
-    Broken,
+    Unhealthy,
 }
 
-impl Signal {
+impl HealthSignal {
     /// Updates the clock that runs `since`, and tells whether it has now run for `period`.
-    pub(super) fn has_lasted(
+    pub(super) fn advance_timer(
         self,
         period: Period,
         since: &mut Option<String>,
@@ -54,14 +54,14 @@ impl Signal {
         actions: &mut Actions,
     ) -> bool {
         match self {
-            Self::Broken => *since = None,
+            Self::Unhealthy => *since = None,
             Self::Unconfirmed => {}
             Self::Healthy => {
-                let left = duration(period) - elapsed(since, now);
-                if !left.is_positive() {
+                let remaining = to_duration(period) - elapsed_or_start(since, now);
+                if !remaining.is_positive() {
                     return true;
                 }
-                actions.requeue_within(left.unsigned_abs());
+                actions.requeue_within(remaining.unsigned_abs());
             }
         }
         false
@@ -69,7 +69,7 @@ impl Signal {
 }
 
 /// Which pods run a change, and how long they may take.
-pub(super) struct Scope<'a> {
+pub(super) struct ChangeScope<'a> {
     /// The restart annotation of those pods; none if all pods run it.
     pub(super) restart: Option<&'a str>,
     /// Whether a pod without that annotation ran the change too, in a container that started again.
@@ -78,7 +78,7 @@ pub(super) struct Scope<'a> {
     pub(super) now: Timestamp,
 }
 
-impl Scope<'_> {
+impl ChangeScope<'_> {
     /// The pods of `workload` that have the change and are not being deleted.
     pub(super) fn pods<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
         let pods = workload.pods().iter().filter(|pod| self.has_change(pod));
@@ -95,12 +95,12 @@ impl Scope<'_> {
 }
 
 /// How long something that is no fault of the change may last before it blocks.
-pub(super) fn grace(deadline: Period) -> SignedDuration {
-    duration(deadline.min(OBSTACLE_GRACE))
+pub(super) fn grace_period(deadline: Period) -> SignedDuration {
+    to_duration(deadline.min(BLOCKED_GRACE_PERIOD))
 }
 
 /// The status of the workload `name` among `all`, or a new one.
-pub(super) fn status_of(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
+pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
     let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
     found.cloned().unwrap_or_else(|| WorkloadStatus {
         kind: name.kind,
@@ -129,15 +129,15 @@ pub(super) fn reset(status: &mut WorkloadStatus) {
 
 /// Whether `pod` is unwell by its own doing.
 pub(super) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
-    pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed) > BRIEFLY_UNREADY)
+    pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed_at) > UNREADY_GRACE_PERIOD)
 }
 
 /// Whether no other rollout is under way, and a failure from now on would be new.
 pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
-    is_settled(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
+    is_fully_updated(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
 }
 
-pub(super) fn is_settled(workload: &Workload) -> bool {
+pub(super) fn is_fully_updated(workload: &Workload) -> bool {
     workload.is_observed && workload.updated >= workload.total
 }
 
@@ -149,7 +149,7 @@ pub(super) fn is_down(workload: &Workload) -> bool {
 pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
     if !status.was_healthy {
         Some("the workload was unhealthy before")
-    } else if status.template.as_ref() != Some(&workload.template) {
+    } else if status.template.as_ref() != Some(&workload.template_digest) {
         Some("its pod template was changed during the rollout")
     } else {
         None
@@ -163,8 +163,11 @@ pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workloa
     (status.state, status.desired, status.message) = match workload {
         Ok(workload) => {
             let crashing = workload.pods().iter().find(|pod| pod.state == PodState::Crashing);
-            status.crash_loop = workload.pods.as_ref().map_or(crash_loop, |_| crashing.map(describe));
-            (State::Delivered, workload.desired, without_pods(workload))
+            status.crash_loop = workload
+                .pods
+                .as_ref()
+                .map_or(crash_loop, |_| crashing.map(describe_pod));
+            (State::Delivered, workload.desired, no_replicas_message(workload))
         }
         Err(why) => (State::Waiting, 0, Some(why.clone())),
     };
@@ -173,30 +176,32 @@ pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workloa
 }
 
 /// Updates `status` from the pods of `workload`, or from why it is unusable.
-pub(super) fn assess(
+pub(super) fn assess_workload(
     status: &mut WorkloadStatus,
     workload: Result<&Workload, &String>,
-    scope: &Scope<'_>,
+    scope: &ChangeScope<'_>,
     actions: &mut Actions,
-) -> Signal {
-    actions.requeue_within(SOAK_POLL);
+) -> HealthSignal {
+    actions.requeue_within(SOAK_POLL_INTERVAL);
     let workload = match workload {
-        Ok(workload) if workload.pods.is_none() => return Signal::Unconfirmed,
+        Ok(workload) if workload.pods.is_none() => return HealthSignal::Unconfirmed,
         Ok(workload) => workload,
         Err(why) => {
             (status.state, status.updated, status.message) = (State::Waiting, 0, Some(why.clone()));
             (status.ready_pods, status.unready_since) = (None, None);
-            return Signal::Broken;
+            return HealthSignal::Unhealthy;
         }
     };
     let is_replaced = count_progress(status, workload, scope);
     let pods = scope.pods(workload);
-    if let Some(why) = failure(workload, &pods, scope).or_else(|| count_interruption(status, workload, &pods, scope)) {
+    if let Some(why) =
+        immediate_failure(workload, &pods, scope).or_else(|| count_interruption(status, workload, &pods, scope))
+    {
         (status.state, status.message) = (State::Failed, Some(why));
         (status.ready_pods, status.unready_since) = (None, None);
-        return Signal::Broken;
+        return HealthSignal::Unhealthy;
     }
-    let is_unbroken = status.ready_pods.is_some();
+    let was_soaking = status.ready_pods.is_some();
     let is_complete = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
     let is_ready = is_replaced
         && is_complete
@@ -204,12 +209,12 @@ pub(super) fn assess(
         && pods.iter().all(|pod| pod.state == PodState::Ready);
     if is_ready {
         status.ready_pods = ready_pods(&pods);
-    } else if !is_unbroken {
-        (status.state, status.message) = progress(status, workload, &pods, is_replaced, scope);
+    } else if !was_soaking {
+        (status.state, status.message) = unready_state(status, workload, &pods, is_replaced, scope);
         if status.state == State::RollingOut {
-            actions.requeue_within(ROLLING_POLL);
+            actions.requeue_within(ROLLING_POLL_INTERVAL);
         }
-        return Signal::Broken;
+        return HealthSignal::Unhealthy;
     }
     let restarted = match status.interruptions {
         0 => None,
@@ -218,15 +223,15 @@ pub(super) fn assess(
         )),
     };
     (status.state, status.unready_since) = (State::Soaking, None);
-    status.message = without_pods(workload).or(restarted);
-    if !is_unbroken && !pods.is_empty() {
+    status.message = no_replicas_message(workload).or(restarted);
+    if !was_soaking && !pods.is_empty() {
         // The clock starts with the next observation, so that it never spans the break.
         actions.requeue_within(Duration::ZERO);
-        Signal::Broken
+        HealthSignal::Unhealthy
     } else if pods.iter().any(|pod| is_unready(pod)) {
-        Signal::Unconfirmed
+        HealthSignal::Unconfirmed
     } else {
-        Signal::Healthy
+        HealthSignal::Healthy
     }
 }
 
@@ -234,16 +239,16 @@ fn is_unready(pod: &Pod) -> bool {
     matches!(pod.state, PodState::Starting | PodState::LostReadiness)
 }
 
-fn describe(pod: &Pod) -> String {
-    format!("pod {}: {}", pod.name, pod.why)
+fn describe_pod(pod: &Pod) -> String {
+    format!("pod {}: {}", pod.name, pod.message)
 }
 
-fn without_pods(workload: &Workload) -> Option<String> {
+fn no_replicas_message(workload: &Workload) -> Option<String> {
     (workload.desired == 0).then(|| "it has no replicas, so no pod has tested the change".to_owned())
 }
 
 /// Records the pod counts, and tells whether the workload has replaced all of its pods.
-fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Scope<'_>) -> bool {
+fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &ChangeScope<'_>) -> bool {
     status.desired = workload.desired;
     if scope.restart.is_none() {
         status.updated = workload.desired;
@@ -264,18 +269,18 @@ fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Scop
 }
 
 /// Evidence that needs no history: a crash loop, or a running pod that is unready beyond the deadline.
-fn failure(workload: &Workload, pods: &[&Pod], scope: &Scope<'_>) -> Option<String> {
+fn immediate_failure(workload: &Workload, pods: &[&Pod], scope: &ChangeScope<'_>) -> Option<String> {
     let reloaded = workload.pods().iter().filter(|pod| (scope.has_reloaded)(pod));
     let mut all = pods.iter().copied().chain(reloaded);
     if let Some(crashing) = all.find(|pod| pod.state == PodState::Crashing) {
-        return Some(describe(crashing));
+        return Some(describe_pod(crashing));
     }
     let deadline = scope.deadline;
-    let is_late = |pod: &&&Pod| is_unready(pod) && scope.now.duration_since(pod.changed) > duration(deadline);
+    let is_late = |pod: &&&Pod| is_unready(pod) && scope.now.duration_since(pod.changed_at) > to_duration(deadline);
     let late = pods.iter().find(is_late)?;
     Some(format!(
         "not ready within the deadline of {deadline}; {}",
-        describe(late)
+        describe_pod(late)
     ))
 }
 
@@ -285,38 +290,43 @@ fn count_interruption(
     status: &mut WorkloadStatus,
     workload: &Workload,
     pods: &[&Pod],
-    scope: &Scope<'_>,
+    scope: &ChangeScope<'_>,
 ) -> Option<String> {
-    let seen = status.ready_pods.as_ref();
-    let seen = seen.and_then(|seen| time(Some(&seen.created_at)).zip(time(Some(&seen.changed_at))));
-    let last = time(status.interrupted_at.as_ref());
-    let is_interrupted = |pod: &&&Pod| match seen {
+    let soak_marks = status.ready_pods.as_ref();
+    let soak_marks = soak_marks
+        .and_then(|soak_marks| parse_time(Some(&soak_marks.created_at)).zip(parse_time(Some(&soak_marks.changed_at))));
+    let last = parse_time(status.interrupted_at.as_ref());
+    let is_interrupted = |pod: &&&Pod| match soak_marks {
         _ if pod.state == PodState::Waiting => false,
-        Some((created, changed)) if pod.created <= created => pod.state != PodState::Ready || pod.changed > changed,
-        Some(_) => pod.state == PodState::LostReadiness || pod.exit.is_some(),
+        Some((created, changed)) if pod.created_at <= created => {
+            pod.state != PodState::Ready || pod.changed_at > changed
+        }
+        Some(_) => pod.state == PodState::LostReadiness || pod.last_exit.is_some(),
         None => {
             pod.state == PodState::LostReadiness
-                && last.is_none_or(|last| pod.changed.duration_since(last) > ONE_INTERRUPTION)
+                && last.is_none_or(|last| pod.changed_at.duration_since(last) > INTERRUPTION_WINDOW)
         }
     };
     // Evicted pods stay listed. Without the restart annotation, only their time tells that they had the change.
-    let counted = last.max(seen.map(|(_, changed)| changed));
-    let is_new = |pod: &&Pod| scope.has_change(pod) && counted.map_or(scope.restart.is_some(), |at| pod.changed > at);
-    let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed);
+    let counted = last.max(soak_marks.map(|(_, changed)| changed));
+    let is_new =
+        |pod: &&Pod| scope.has_change(pod) && counted.map_or(scope.restart.is_some(), |at| pod.changed_at > at);
+    let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed_at);
     let Some(pod) = evicted.or_else(|| pods.iter().find(is_interrupted).copied()) else {
         // Pods that replace all those of the soak, as after a drain, have proved nothing yet.
-        let has_soaked = |pod: &&Pod| pod.state == PodState::Ready && seen.is_some_and(|(at, _)| pod.created <= at);
+        let has_soaked =
+            |pod: &&Pod| pod.state == PodState::Ready && soak_marks.is_some_and(|(at, _)| pod.created_at <= at);
         status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
         return None;
     };
-    (status.ready_pods, status.interrupted_at) = (None, Some(pod.changed.to_string()));
+    (status.ready_pods, status.interrupted_at) = (None, Some(pod.changed_at.to_string()));
     status.interruptions += 1;
     if status.interruptions < MAX_INTERRUPTIONS {
         return None;
     }
     status.interruptions = 0;
-    let exit = pod.exit.as_ref().map(|exit| &exit.why);
-    let exit = evicted.map(|pod| &pod.why).or(exit).map(|why| format!("; {why}"));
+    let exit = pod.last_exit.as_ref().map(|exit| &exit.message);
+    let exit = evicted.map(|pod| &pod.message).or(exit).map(|why| format!("; {why}"));
     Some(format!(
         "pods restarted or lost readiness {MAX_INTERRUPTIONS} times, last pod {}{}",
         pod.name,
@@ -326,44 +336,44 @@ fn count_interruption(
 
 fn ready_pods(pods: &[&Pod]) -> Option<ReadyPods> {
     Some(ReadyPods {
-        created_at: pods.iter().map(|pod| pod.created).max()?.to_string(),
-        changed_at: pods.iter().map(|pod| pod.changed).max()?.to_string(),
+        created_at: pods.iter().map(|pod| pod.created_at).max()?.to_string(),
+        changed_at: pods.iter().map(|pod| pod.changed_at).max()?.to_string(),
     })
 }
 
 /// The state of a workload whose pods are not all ready with the change: in progress, or blocked.
-fn progress(
+fn unready_state(
     status: &mut WorkloadStatus,
     workload: &Workload,
     pods: &[&Pod],
     is_replaced: bool,
-    scope: &Scope<'_>,
+    scope: &ChangeScope<'_>,
 ) -> (State, Option<String>) {
     // The time before the restart, in which the operator may have been down, does not count.
     if !scope.is_restarted(workload) {
         return (State::RollingOut, None);
     }
-    if let Some(hold) = workload.hold.filter(|_| workload.is_observed && !is_replaced) {
+    if let Some(blocker) = workload.update_blocker.filter(|_| workload.is_observed && !is_replaced) {
         status.unready_since = None;
-        return (State::Waiting, Some(hold.to_owned()));
+        return (State::Waiting, Some(blocker.to_owned()));
     }
-    let waited = elapsed(&mut status.unready_since, scope.now);
+    let waited = elapsed_or_start(&mut status.unready_since, scope.now);
     if let Some(pod) = pods.iter().find(|pod| is_unready(pod)) {
-        return (State::RollingOut, Some(describe(pod)));
+        return (State::RollingOut, Some(describe_pod(pod)));
     }
     let state = |is_blocked| if is_blocked { State::Waiting } else { State::RollingOut };
     if let Some(error) = &workload.create_error {
         let message = format!("its pods cannot be created: {error}");
-        return (state(waited > grace(scope.deadline)), Some(message));
+        return (state(waited > grace_period(scope.deadline)), Some(message));
     }
-    if let Some(pod) = obstacle(workload, pods) {
-        let waited = waited.min(scope.now.duration_since(pod.changed));
-        return (state(waited > grace(scope.deadline)), Some(describe(pod)));
+    if let Some(pod) = blocking_pod(workload, pods) {
+        let waited = waited.min(scope.now.duration_since(pod.changed_at));
+        return (state(waited > grace_period(scope.deadline)), Some(describe_pod(pod)));
     }
     let mut old = workload.pods().iter();
     let unready = old.find(|pod| !pod.is_ready && pod.state != PodState::Terminating);
-    let why = unready.map(|pod| format!("old {}", describe(pod)));
-    if waited <= duration(scope.deadline) {
+    let why = unready.map(|pod| format!("old {}", describe_pod(pod)));
+    if waited <= to_duration(scope.deadline) {
         return (State::RollingOut, why);
     }
     let why = why.unwrap_or_else(|| "see the Events of the workload".to_owned());
@@ -374,13 +384,13 @@ fn progress(
 }
 
 /// A pod that keeps the workload from running the change: one that waits, or one that terminates in the place of another.
-fn obstacle<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
+fn blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
     let waiting = pods.iter().copied().find(|pod| pod.state == PodState::Waiting);
     let (terminating, others): (Vec<_>, Vec<_>) = workload
         .pods()
         .iter()
         .partition(|pod| pod.state == PodState::Terminating);
     let lacks_pods = usize::try_from(workload.desired).is_ok_and(|desired| others.len() < desired);
-    let oldest = terminating.into_iter().min_by_key(|pod| pod.changed);
+    let oldest = terminating.into_iter().min_by_key(|pod| pod.changed_at);
     waiting.or(oldest.filter(|_| lacks_pods))
 }

@@ -13,61 +13,68 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 
-use super::contents::snapshots;
-use super::facts::{Actions, Facts, Needs, PodState, Workload};
+use super::contents::required_snapshots;
+use super::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::observed::Observed;
-use super::{causes, pod, workload};
-use crate::controllers::config_map::plan::{Trouble, digest, files_of};
-use crate::controllers::config_map::{self, snapshot, source};
+use super::{diagnostics, pod, workload};
+use crate::controllers::config_map::plan::{ProjectionFailure, content_digest, to_projection};
+use crate::controllers::config_map::{self, snapshot_name, source};
 use crate::error::{Error, is_forbidden};
-use crate::rollout_phase::good_revision;
-use crate::runtime::context::{Context, ROLLOUT, how_to_bind};
+use crate::rollout_phase::last_good_revision;
+use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
 /// A `ConfigNamespace` that holds its path, and the connections for its rollouts.
-pub(super) struct Owner<'a> {
+pub(super) struct RolloutOwner<'a> {
     /// Its spec has the settings in effect.
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
     pub(super) cluster: &'a ConfmanCluster,
-    pub(super) nodes: &'a OperatorClient,
+    pub(super) node_client: &'a OperatorClient,
     pub(super) context: &'a Context,
 }
 
-impl<'a> Owner<'a> {
+impl<'a> RolloutOwner<'a> {
     pub(super) fn namespace(&self) -> String {
         self.object.namespace().unwrap_or_default()
     }
 
     /// The content and `ConfigMap`s of the rollout of `projection`, or why the nodes do not give them.
-    pub(super) async fn rollout(
+    pub(super) async fn observe_rollout(
         &self,
         projection: &'a Projection,
         stages: &'a [Stage],
         bake: Period,
         stored: Option<RolloutStatus>,
-    ) -> Result<Result<Observed<'a>, Trouble>, Error> {
+    ) -> Result<Result<Observed<'a>, ProjectionFailure>, Error> {
         let name = &projection.config_map_name;
-        let (live, unreadable) = match (source::files(self.object, projection, self.nodes).await?, &stored) {
+        let (live, render_failure) = match (
+            source::fetch_files(self.object, projection, self.node_client).await?,
+            &stored,
+        ) {
             (Ok(live), _) => (live, None),
             // The change before it must still be watched.
-            (Err(trouble), Some(stored)) => {
+            (Err(failure), Some(stored)) => {
                 let index = stored.revision.unsigned_abs();
                 (
                     Files {
                         index,
                         ..Files::default()
                     },
-                    Some(trouble),
+                    Some(failure),
                 )
             }
-            (Err(trouble), None) => return Ok(Err(trouble)),
+            (Err(failure), None) => return Ok(Err(failure)),
         };
         let mut publications = Vec::new();
-        if let Some(after) = stored.as_ref().map(|stored| good_revision(stored).unsigned_abs()) {
+        if let Some(after) = stored.as_ref().map(|stored| last_good_revision(stored).unsigned_abs()) {
             let effective = projection.effective.unwrap_or(false);
-            match self.nodes.publications(&self.path, effective, after, u64::MAX).await {
+            match self
+                .node_client
+                .publications(&self.path, effective, after, u64::MAX)
+                .await
+            {
                 Ok(found) => publications = found,
-                Err(error) => return source::refusal(name, error).map(Err),
+                Err(error) => return source::classify_error(name, error).map(Err),
             }
         }
         let mut maps = BTreeMap::new();
@@ -76,9 +83,12 @@ impl<'a> Owner<'a> {
             maps.extend(found.map(|map| (stage.config_map.clone(), map)));
         }
         // Every snapshot that the plan may want: of what is stored, of what a new stage holds, and of what is live.
-        let mut names = stored.as_ref().map(snapshots).unwrap_or_default();
-        let held = maps.values().map(|map| digest(&files_of(map)));
-        names.extend(held.chain([digest(&live)]).map(|digest| snapshot(name, &digest)));
+        let mut names = stored.as_ref().map(required_snapshots).unwrap_or_default();
+        let held = maps.values().map(|map| content_digest(&to_projection(map)));
+        names.extend(
+            held.chain([content_digest(&live)])
+                .map(|digest| snapshot_name(name, &digest)),
+        );
         for name in names {
             let found = config_map::read(self.object, &name, self.context).await?;
             maps.extend(found.map(|map| (name, map)));
@@ -89,7 +99,7 @@ impl<'a> Owner<'a> {
             stages,
             bake,
             live,
-            unreadable,
+            render_failure,
             stored,
             publications,
             config_maps: maps,
@@ -97,16 +107,16 @@ impl<'a> Owner<'a> {
     }
 
     /// Reads the workloads `names`, and plans until the plan has all the facts that it needs.
-    pub(super) async fn plan<S>(
+    pub(super) async fn plan_with_facts<S>(
         &self,
         names: &[WorkloadRef],
         plan: impl Fn(&Facts) -> (S, Actions),
     ) -> Result<(S, Actions), Error> {
         let mut facts = Facts::default();
         for name in names {
-            let found = match self.workload(name).await {
+            let found = match self.get_workload(name).await {
                 Ok(found) => found.map(Ok),
-                Err(error) if is_forbidden(&error) => Some(Err(self.forbidden())),
+                Err(error) if is_forbidden(&error) => Some(Err(self.forbidden_message())),
                 Err(error) => return Err(Error::kubernetes("read a workload")(error)),
             };
             facts.workloads.extend(found.map(|found| (name.clone(), found)));
@@ -114,7 +124,7 @@ impl<'a> Owner<'a> {
         facts.now = jiff::Timestamp::now();
         loop {
             let (status, actions) = plan(&facts);
-            let Needs { pods, queries } = &actions.needs;
+            let MissingFacts { pods, queries } = &actions.missing;
             // Which queries are due depends on the pods.
             if !pods.is_empty() {
                 for name in pods {
@@ -132,23 +142,23 @@ impl<'a> Owner<'a> {
         }
     }
 
-    async fn workload(&self, name: &WorkloadRef) -> kube::Result<Option<Workload>> {
+    async fn get_workload(&self, name: &WorkloadRef) -> kube::Result<Option<Workload>> {
         let (context, namespace) = (self.context, &self.namespace());
         Ok(match name.kind {
             WorkloadKind::Deployment => {
-                let found = context.api(namespace).get_opt(&name.name).await?;
-                found.map(workload::of_deployment)
+                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                found.map(workload::from_deployment)
             }
             WorkloadKind::StatefulSet => {
                 // The operator may read StatefulSets everywhere. Only reading a Deployment tells whether the role is bound here.
-                let deployments = context.api::<Deployment>(namespace);
+                let deployments = context.namespaced_api::<Deployment>(namespace);
                 deployments.get_metadata_opt(&name.name).await?;
-                let found = context.api(namespace).get_opt(&name.name).await?;
-                found.map(workload::of_stateful_set)
+                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                found.map(workload::from_stateful_set)
             }
             WorkloadKind::DaemonSet => {
-                let found = context.api(namespace).get_opt(&name.name).await?;
-                found.map(workload::of_daemon_set)
+                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                found.map(workload::from_daemon_set)
             }
         })
     }
@@ -158,21 +168,23 @@ impl<'a> Owner<'a> {
             return Err(Error::Incomplete("workload for these pods"));
         };
         let (namespace, selected) = (self.namespace(), ListParams::default().labels(&found.selector));
-        match self.context.api::<Pod>(&namespace).list(&selected).await {
+        match self.context.namespaced_api::<Pod>(&namespace).list(&selected).await {
             Ok(pods) => {
-                let own = pods.iter().filter_map(|it| pod::of(name, it, facts.now));
+                let own = pods.iter().filter_map(|it| pod::from_kubernetes(name, it, facts.now));
                 let (evicted, others) = own.partition(|pod| pod.state == PodState::Evicted);
                 (found.evicted, found.pods) = (evicted, Some(others));
-                causes::explain(found, &self.context.api(&namespace)).await;
+                diagnostics::add_causes_from_events(found, &self.context.namespaced_api(&namespace)).await;
             }
-            Err(error) if is_forbidden(&error) => drop(facts.workloads.insert(name.clone(), Err(self.forbidden()))),
+            Err(error) if is_forbidden(&error) => {
+                drop(facts.workloads.insert(name.clone(), Err(self.forbidden_message())))
+            }
             Err(error) => return Err(Error::kubernetes("list the pods of a workload")(error)),
         }
         Ok(())
     }
 
-    fn forbidden(&self) -> String {
-        let command = how_to_bind(&self.namespace(), &self.context.namespace, ROLLOUT);
+    fn forbidden_message(&self) -> String {
+        let command = role_binding_command(&self.namespace(), &self.context.namespace, ROLLOUT_ROLE);
         format!("the operator may not watch or restart workloads here. Allow it: {command}")
     }
 }

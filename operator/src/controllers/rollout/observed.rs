@@ -8,7 +8,7 @@ use confman_crds::{ConfigNamespace, RolloutStatus};
 use confman_translate::rollout::Stage;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use crate::controllers::config_map::plan::Trouble;
+use crate::controllers::config_map::plan::ProjectionFailure;
 
 /// The settings, content and stored progress of one projection's rollout.
 #[derive(Clone, Debug)]
@@ -21,7 +21,7 @@ pub(super) struct Observed<'a> {
     /// What is published now.
     pub(super) live: Files,
     /// Why the nodes do not render that. `live` is empty then, and the content that is rolled out stays.
-    pub(super) unreadable: Option<Trouble>,
+    pub(super) render_failure: Option<ProjectionFailure>,
     pub(super) stored: Option<RolloutStatus>,
     /// What was published after the last good content. It was read after `live`.
     pub(super) publications: Vec<Publication>,

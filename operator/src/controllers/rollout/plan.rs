@@ -9,47 +9,47 @@ use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus,
 
 use super::contents::{self, CONTENT_LOST};
 use super::facts::{Actions, Facts};
-use super::health::Signal;
+use super::health::HealthSignal;
 use super::history::History;
 use super::observed::Observed;
-use super::stage::{self, Target};
+use super::stage::{self, StageTarget};
 use super::target::{self, last_good};
-use crate::controllers::config_map::WRITE_DENIALS;
-use crate::controllers::config_map::plan::Trouble;
-use crate::rollout_phase::{Phase, good_revision, has_passed, phase};
+use crate::controllers::config_map::DENIAL_REASONS;
+use crate::controllers::config_map::plan::ProjectionFailure;
+use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
 
 /// The longest soak of a new change that comes with an undo.
-const HURRIED_SOAK: Period = Period::from_secs(30);
+const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
 /// Time between two polls of a rollout that waits for a person.
-pub(super) const STOPPED_POLL: Duration = Duration::from_secs(15);
+pub(super) const STOPPED_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The next status of a rollout, and what to do once it is stored.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
-    let contents = contents::available(observed);
-    let mut status = target::status(observed, &contents);
+    let contents = contents::available_contents(observed);
+    let mut status = target::starting_status(observed, &contents);
     let mut actions = Actions::default();
     let signal = plan_stages(observed, facts, &mut status, &mut actions);
-    if restore_failed(observed, facts, &contents, &mut status)
-        || finish(observed, facts, signal, &mut status, &mut actions)
+    if revert_failed_stages(observed, facts, &contents, &mut status)
+        || try_finish(observed, facts, signal, &mut status, &mut actions)
     {
         actions.steps.clear();
         plan_stages(observed, facts, &mut status, &mut actions);
         // A publish may have waited for this.
         actions.requeue_within(Duration::ZERO);
     }
-    let (writes, mut troubles) = contents::writes(observed, &status, &contents);
-    troubles.splice(..0, observed.unreadable.clone());
+    let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
+    failures.splice(..0, observed.render_failure.clone());
     // A denied write is tried again, and its denial stands until it succeeds.
     let is_denied = status
         .problem
         .as_ref()
-        .is_some_and(|it| WRITE_DENIALS.contains(&it.reason.as_str()));
+        .is_some_and(|it| DENIAL_REASONS.contains(&it.reason.as_str()));
     if !is_denied || writes.is_empty() {
-        let blocking = troubles.iter().find(|(reason, _)| *reason != CONTENT_LOST);
+        let blocking = failures.iter().find(|(reason, _)| *reason != CONTENT_LOST);
         status.blocked = blocking.map(|(_, message)| message.clone());
-        status.problem = troubles.first().map(|(reason, _)| ProjectionProblem {
+        status.problem = failures.first().map(|(reason, _)| ProjectionProblem {
             reason: (*reason).to_owned(),
-            message: troubles
+            message: failures
                 .iter()
                 .map(|(_, message)| message.as_str())
                 .collect::<Vec<_>>()
@@ -57,46 +57,51 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
         });
     }
     actions.steps.splice(..0, writes);
-    if status.problem.is_some() || matches!(phase(&status), Phase::Failed | Phase::Blocked) {
-        actions.requeue_within(STOPPED_POLL);
+    if status.problem.is_some() || matches!(phase(&status), RolloutPhase::Failed | RolloutPhase::Blocked) {
+        actions.requeue_within(STOPPED_POLL_INTERVAL);
     }
     (status, actions)
 }
 
 /// Whether the content only takes changes back.
-fn only_undoes(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
-    let history = History::between(&observed.publications, good_revision(status), status.revision);
+fn is_pure_undo(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
+    let history = History::between(&observed.publications, last_good_revision(status), status.revision);
     // Changes and their undos cancel out. What still differs then has another cause, such as a key that became final.
-    history.only_undoes() && (history.undoes_earlier_change() || status.digest == last_good(status).digest)
+    history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good(status).digest)
 }
 
 /// Advances every stage, and gives the health of those that have the change.
-fn plan_stages(observed: &Observed<'_>, facts: &Facts, status: &mut RolloutStatus, actions: &mut Actions) -> Signal {
-    let (good, only_undoes) = (last_good(status), only_undoes(observed, status));
-    let unseen = [status.unprojected.as_slice(), &status.withheld].concat();
+fn plan_stages(
+    observed: &Observed<'_>,
+    facts: &Facts,
+    status: &mut RolloutStatus,
+    actions: &mut Actions,
+) -> HealthSignal {
+    let (good, is_undo_only) = (last_good(status), is_pure_undo(observed, status));
+    let unprojected = [status.unprojected.as_slice(), &status.withheld].concat();
     let is_behind = |stage: &StageStatus| stage.digest != status.digest;
-    let holds_undone = |stage: &StageStatus| {
+    let has_undone_change = |stage: &StageStatus| {
         let newer = History::between(&observed.publications, stage.revision, status.revision);
         is_behind(stage) && newer.undoes_earlier_change()
     };
     let mut stages = status.stages.clone();
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
-    let (mut earlier_have_passed, mut signal) = (true, Signal::Healthy);
+    let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
     for (index, spec) in observed.stages.iter().enumerate() {
         let (own, later) = (&stages[index], &stages[index + 1..]);
-        let is_hurried = later.iter().any(holds_undone) || (only_undoes && !later.iter().any(is_behind));
+        let shortens_soak = later.iter().any(has_undone_change) || (is_undo_only && !later.iter().any(is_behind));
         // An undo waits for no other stage, unless a new change comes with it.
-        let is_undone = status.digest == good.digest || (only_undoes && (holds_undone(own) || !is_behind(own)));
-        let target = Target {
+        let is_undone = status.digest == good.digest || (is_undo_only && (has_undone_change(own) || !is_behind(own)));
+        let target = StageTarget {
             digest: &status.digest,
             revision: status.revision,
             retries: status.retries,
             last_good: &good,
             is_due: !is_halted && (earlier_have_passed || is_undone),
-            max_soak: is_hurried.then_some(if only_undoes { Period::ZERO } else { HURRIED_SOAK }),
-            earlier: signal,
-            unseen: &unseen,
-            taken: contents::write(observed, &spec.config_map, &observed.live).err(),
+            max_soak: shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO }),
+            earlier_health: signal,
+            unprojected: &unprojected,
+            write_failure: contents::plan_config_map(observed, &spec.config_map, &observed.live).err(),
         };
         signal = signal.max(stage::plan(observed, facts, spec, &target, &mut stages[index], actions));
         earlier_have_passed &= has_passed(status, &stages[index]) && stages[index].failure.is_none();
@@ -107,7 +112,7 @@ fn plan_stages(observed: &Observed<'_>, facts: &Facts, status: &mut RolloutStatu
 
 /// Returns stages to the last good content after a failure: all of them if the change is to blame, else the one whose turn
 /// it is, or whose abandoned content crashes. Tells whether any did.
-fn restore_failed(
+fn revert_failed_stages(
     observed: &Observed<'_>,
     facts: &Facts,
     contents: &BTreeMap<String, Files>,
@@ -115,7 +120,7 @@ fn restore_failed(
 ) -> bool {
     let good = last_good(status);
     // Returning from an undo would bring back what somebody took away.
-    if !contents.contains_key(&good.digest) || only_undoes(observed, status) {
+    if !contents.contains_key(&good.digest) || is_pure_undo(observed, status) {
         return false;
     }
     let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
@@ -123,23 +128,24 @@ fn restore_failed(
     let mut has_restored = false;
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
-        let has_failed_turn = stage.failure.is_some() && stage.restart.is_some() && !was_down;
+        let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
         let has_crashed = stage
             .workloads
             .iter()
             .any(|workload| workload.state == DeliveryState::Failed);
         let has_failed_abandoned = stage.digest != status.digest && has_crashed;
-        if stage.digest == good.digest || !(is_blamed || has_failed_turn || has_failed_abandoned) {
+        if stage.digest == good.digest || !(is_blamed || has_failed_while_active || has_failed_abandoned) {
             continue;
         }
         (stage.digest, stage.restart) = (good.digest.clone(), Some(restart.clone()));
         (stage.revision, stage.delivered_revision) = (good.revision, good.revision);
         stage.restored_at = Some(facts.now.to_string());
         stage::reset(stage);
-        let will_retry = has_failed_turn && !is_blamed;
-        for (known, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
+        let will_retry = has_failed_while_active && !is_blamed;
+        for (workload_status, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
             let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
-            (known.was_healthy, known.template) = (false, found.map(|found| found.template.clone()));
+            (workload_status.was_healthy, workload_status.template) =
+                (false, found.map(|found| found.template_digest.clone()));
         }
         has_restored = true;
     }
@@ -150,10 +156,10 @@ fn restore_failed(
 }
 
 /// Makes the content the last good one, once all stages have it and the bake is over. Tells whether it did.
-fn finish(
+fn try_finish(
     observed: &Observed<'_>,
     facts: &Facts,
-    signal: Signal,
+    signal: HealthSignal,
     status: &mut RolloutStatus,
     actions: &mut Actions,
 ) -> bool {
@@ -168,8 +174,8 @@ fn finish(
         return false;
     }
     let is_untested = status.stages.iter().all(|stage| stage.untested);
-    let needs_bake = good.digest != content.digest && !is_untested && !only_undoes(observed, status);
-    if needs_bake && !signal.has_lasted(observed.bake, &mut status.baking_since, facts.now, actions) {
+    let needs_bake = good.digest != content.digest && !is_untested && !is_pure_undo(observed, status);
+    if needs_bake && !signal.advance_timer(observed.bake, &mut status.baking_since, facts.now, actions) {
         return false;
     }
     (status.last_good, status.baking_since) = (Some(content), None);
@@ -180,7 +186,7 @@ fn finish(
 }
 
 /// Records why the content cannot be read or written.
-pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): Trouble) {
+pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): ProjectionFailure) {
     status.blocked = Some(message.clone());
     let reason = reason.to_owned();
     status.problem = Some(ProjectionProblem { reason, message });
@@ -189,14 +195,16 @@ pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): Trou
 /// Records the API server's answer to the restart of `workload`.
 pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
     let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
-    for known in all.filter(|known| known.kind == workload.kind && known.name == workload.name) {
-        stage::record_denial(known, denial.map(str::to_owned));
+    for workload_status in
+        all.filter(|workload_status| workload_status.kind == workload.kind && workload_status.name == workload.name)
+    {
+        stage::record_denial(workload_status, denial.map(str::to_owned));
     }
 }
 
 /// Records the nodes' answer to the undo of the request `id`.
-pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, refusal: Option<&str>) {
+pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Option<&str>) {
     for stage in &mut status.stages {
-        super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, refusal);
+        super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, rejection);
     }
 }

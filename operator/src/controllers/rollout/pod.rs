@@ -1,26 +1,26 @@
 //! Reduces a pod to its state: whether it has run its configuration, and how that went.
 
 use confman_crds::{ROLLOUT_RESTART, WorkloadKind, WorkloadRef};
-use confman_translate::text::cut;
+use confman_translate::text::truncate;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStatus, Pod as KubernetesPod, PodCondition, PodStatus,
 };
 use kube::ResourceExt as _;
 
-use super::facts::{Exit, Pod, PodState};
+use super::facts::{ContainerExit, Pod, PodState};
 
 /// The kubelet resets a container's back-off after it has run this long.
 const BACK_OFF_RESET: SignedDuration = SignedDuration::from_mins(10);
 /// A container has left its crash loop once it runs for twice as long as before, and at least this long.
-const MIN_RECOVERY: SignedDuration = SignedDuration::from_mins(1);
+const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Reasons of an exit that the container did not cause, such as a reboot of its node.
-const LOST: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
+const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
 /// Longest text of the kubelet, the scheduler or a controller that is repeated.
 const MAX_DETAIL_BYTES: usize = 400;
 
 /// `pod`, if it belongs to `workload` and has not ended for a cause outside of it. A main `Deployment` often selects the canary's pods too.
-pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
+pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
     let (kind, name) = match workload.kind {
         WorkloadKind::Deployment => {
             let hash = pod.labels().get("pod-template-hash")?;
@@ -34,48 +34,48 @@ pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) ->
     let deleted = deleted_at(pod);
     let is_own_eviction = |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
     let eviction = status.message.as_deref().filter(is_own_eviction);
-    let has_ended =
+    let has_terminated =
         matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none() && eviction.is_none();
-    if has_ended || !owners.any(|of| of.kind == kind && of.name == name) {
+    if has_terminated || !owners.any(|owner| owner.kind == kind && owner.name == name) {
         return None;
     }
-    let created = pod.creation_timestamp().map_or(now, |at| at.0);
+    let created_at = pod.creation_timestamp().map_or(now, |at| at.0);
     let ready = condition(&status, "Ready");
     let transition = ready.and_then(|ready| Some(ready.last_transition_time.as_ref()?.0));
     let exits = containers(&status).filter_map(|container| Some((container, last_exit(container, &status)?)));
-    let exit = exits.max_by_key(|(_, exit)| finished(exit));
+    let exit = exits.max_by_key(|(_, exit)| run_finished_at(exit));
     let starts = containers(&status).filter_map(running_since);
     let changes = starts
         .chain(transition)
-        .chain(exit.and_then(|(_, exit)| finished(exit)));
-    let (state, why) = match deleted {
-        _ if eviction.is_some() => (PodState::Evicted, detailed("it was evicted", eviction)),
-        Some(_) => (PodState::Terminating, terminating(pod)),
-        None => state(&status, transition, now),
+        .chain(exit.and_then(|(_, exit)| run_finished_at(exit)));
+    let (state, message) = match deleted {
+        _ if eviction.is_some() => (PodState::Evicted, with_detail("it was evicted", eviction)),
+        Some(_) => (PodState::Terminating, terminating_message(pod)),
+        None => classify(&status, transition, now),
     };
     Some(Pod {
         name: pod.name_any(),
         uid: pod.uid().unwrap_or_default(),
         restart: pod.annotations().get(ROLLOUT_RESTART).cloned(),
         state,
-        why,
+        message,
         is_ready: is_true(ready),
-        created,
-        changed: deleted
+        created_at,
+        changed_at: deleted
             .filter(|_| eviction.is_none())
             .or(changes.max())
-            .unwrap_or(created),
-        exit: exit.map(|(container, exit)| Exit {
-            started: started(exit).unwrap_or(created),
-            why: format!("container {} exited ({})", container.name, ending(exit)),
+            .unwrap_or(created_at),
+        last_exit: exit.map(|(container, exit)| ContainerExit {
+            started_at: run_started_at(exit).unwrap_or(created_at),
+            message: format!("container {} exited ({})", container.name, describe_exit(exit)),
         }),
     })
 }
 
 /// `what`, with the start of a text that Kubernetes gives for it.
-pub(super) fn detailed(what: &str, detail: Option<&str>) -> String {
+pub(super) fn with_detail(what: &str, detail: Option<&str>) -> String {
     match detail {
-        Some(detail) => format!("{what} ({})", cut(detail, MAX_DETAIL_BYTES)),
+        Some(detail) => format!("{what} ({})", truncate(detail, MAX_DETAIL_BYTES)),
         None => what.to_owned(),
     }
 }
@@ -95,18 +95,18 @@ fn with_sidecars_as_containers(pod: &KubernetesPod) -> PodStatus {
     status
 }
 
-fn state(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
-    if let Some(crash) = containers(status).find_map(|container| crash(container, status, now)) {
+fn classify(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
+    if let Some(crash) = containers(status).find_map(|container| crash_message(container, status, now)) {
         return (PodState::Crashing, crash);
     }
     if is_true(condition(status, "Ready")) {
         return (PodState::Ready, String::new());
     }
-    if let Some(obstacle) = obstacle(status) {
+    if let Some(obstacle) = external_blocker(status) {
         return (PodState::Waiting, obstacle);
     }
     let main = || status.container_statuses.iter().flatten();
-    let earlier_runs = main().filter_map(|container| started(last_exit(container, status)?));
+    let earlier_runs = main().filter_map(|container| run_started_at(last_exit(container, status)?));
     let first_start = main().filter_map(running_since).chain(earlier_runs).min();
     // A pod that was never ready has had its Ready condition since before its containers started.
     if first_start.is_some_and(|start| transition > Some(start)) {
@@ -117,14 +117,14 @@ fn state(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (
 }
 
 /// What keeps an unready pod from being ready, other than its own containers.
-fn obstacle(status: &PodStatus) -> Option<String> {
+fn external_blocker(status: &PodStatus) -> Option<String> {
     if let Some(scheduled) = condition(status, "PodScheduled").filter(|it| it.status == "False") {
-        return Some(detailed("not scheduled", scheduled.message.as_deref()));
+        return Some(with_detail("not scheduled", scheduled.message.as_deref()));
     }
     // The node controller clears only the Ready condition, and so does a readiness gate.
     if is_true(condition(status, "ContainersReady")) {
         let detail = condition(status, "Ready").and_then(|ready| ready.message.as_deref());
-        return Some(detailed(
+        return Some(with_detail(
             "its containers are ready, but its node or a readiness gate is not",
             detail,
         ));
@@ -134,17 +134,17 @@ fn obstacle(status: &PodStatus) -> Option<String> {
     let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
     // Containers wait with this reason for an init container, and also for their own image.
     let is_initializing = status.init_container_statuses.iter().flatten().any(runs);
-    let is_obstacle = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
-    if let Some((container, waiting)) = waiting.find(|(_, it)| is_obstacle(it.reason.as_deref())) {
+    let is_blocking = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
+    if let Some((container, waiting)) = waiting.find(|(_, it)| is_blocking(it.reason.as_deref())) {
         let reason = waiting.reason.as_deref().unwrap_or("Waiting");
         let what = format!("container {} is in {reason}", container.name);
-        return Some(detailed(&what, waiting.message.as_deref()));
+        return Some(with_detail(&what, waiting.message.as_deref()));
     }
     (!containers(status).any(runs)).then(|| "no container has started".to_owned())
 }
 
 /// How `container` fails for good. Its termination message is left out: it may quote secrets, and this goes into the audit log.
-fn crash(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Option<String> {
+fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Option<String> {
     let (name, state) = (&container.name, container.state.as_ref()?);
     let reason = state.waiting.as_ref().and_then(|waiting| waiting.reason.as_deref());
     if reason == Some("CreateContainerConfigError") {
@@ -152,18 +152,18 @@ fn crash(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Opt
         let message = state.waiting.as_ref()?.message.as_deref();
         let message = message.filter(|it| it.contains("couldn't find key") && it.contains("in ConfigMap"))?;
         let what = format!("container {name} is in CreateContainerConfigError");
-        return Some(detailed(&what, Some(message)));
+        return Some(with_detail(&what, Some(message)));
     }
     let exit = last_exit(container, status)?;
     let exits = container.restart_count + i32::from(state.terminated.is_some());
     // A short last run began with an exit too, so restarts of long ago do not count.
-    let ran = finished(exit).zip(started(exit));
+    let ran = run_finished_at(exit).zip(run_started_at(exit));
     let ran = ran.map_or(SignedDuration::ZERO, |(end, start)| end.duration_since(start));
-    let recovery = ran.saturating_mul(2).clamp(MIN_RECOVERY, BACK_OFF_RESET);
+    let recovery = ran.saturating_mul(2).clamp(MIN_RECOVERY_UPTIME, BACK_OFF_RESET);
     let has_recovered = running_since(container).is_some_and(|since| now.duration_since(since) > recovery);
     let is_looping = exits >= 2 && ran < BACK_OFF_RESET && !has_recovered;
     let is_backing_off = reason == Some("CrashLoopBackOff") && container.restart_count > 0;
-    (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", ending(exit)))
+    (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", describe_exit(exit)))
 }
 
 /// The last exit of `container`, unless it is an init container that has done its work, or its node is to blame.
@@ -172,19 +172,22 @@ fn last_exit<'a>(container: &'a ContainerStatus, status: &PodStatus) -> Option<&
     let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref())?;
     let mut init = status.init_container_statuses.iter().flatten();
     let is_done = exit.exit_code == 0 && init.any(|init| init.name == container.name);
-    let is_lost = exit.reason.as_deref().is_some_and(|reason| LOST.contains(&reason));
+    let is_lost = exit
+        .reason
+        .as_deref()
+        .is_some_and(|reason| NODE_FAULT_REASONS.contains(&reason));
     (!is_done && !is_lost).then_some(exit)
 }
 
-fn ending(exit: &ContainerStateTerminated) -> String {
+fn describe_exit(exit: &ContainerStateTerminated) -> String {
     let reason = exit.reason.as_deref().unwrap_or("Error");
     format!("{reason}, exit code {}", exit.exit_code)
 }
 
-fn terminating(pod: &KubernetesPod) -> String {
+fn terminating_message(pod: &KubernetesPod) -> String {
     match pod.finalizers() {
         [] => "it is terminating".to_owned(),
-        finalizers => detailed("it is terminating, and has finalizers", Some(&finalizers.join(", "))),
+        finalizers => with_detail("it is terminating, and has finalizers", Some(&finalizers.join(", "))),
     }
 }
 
@@ -213,14 +216,14 @@ fn running_since(container: &ContainerStatus) -> Option<Timestamp> {
 }
 
 /// The kubelet reports 1970 for a container that could not be started.
-fn started(exit: &ContainerStateTerminated) -> Option<Timestamp> {
+fn run_started_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
     exit.started_at
         .as_ref()
         .map(|at| at.0)
         .filter(|at| *at > Timestamp::UNIX_EPOCH)
 }
 
-fn finished(exit: &ContainerStateTerminated) -> Option<Timestamp> {
+fn run_finished_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
     exit.finished_at.as_ref().map(|at| at.0)
 }
 
@@ -240,16 +243,16 @@ mod tests {
         json!({"name": name, "image": "", "imageID": "", "ready": false, "restartCount": restarts, "state": state, "lastState": last})
     }
 
-    fn runs(since: i64) -> Value {
+    fn running(since: i64) -> Value {
         json!({"running": {"startedAt": ago(since)}})
     }
 
-    fn ran(from: i64, to: i64, reason: &str) -> Value {
+    fn terminated(from: i64, to: i64, reason: &str) -> Value {
         let code = i32::from(reason != "Completed");
         json!({"terminated": {"exitCode": code, "reason": reason, "startedAt": ago(from), "finishedAt": ago(to)}})
     }
 
-    fn waits(reason: &str, message: &str) -> Value {
+    fn waiting(reason: &str, message: &str) -> Value {
         json!({"waiting": {"reason": reason, "message": message}})
     }
 
@@ -268,7 +271,7 @@ mod tests {
             kind: WorkloadKind::Deployment,
             name: workload.to_owned(),
         };
-        of(&workload, &serde_json::from_value(manifest).expect("a pod"), ago(0))
+        from_kubernetes(&workload, &serde_json::from_value(manifest).expect("a pod"), ago(0))
     }
 
     fn pod(status: &Value) -> Pod {
@@ -276,29 +279,34 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_loop_takes_two_recent_exits() {
-        let (none, config) = (json!({}), |message| waits("CreateContainerConfigError", message));
-        let backs_off = waits("CrashLoopBackOff", "");
+    fn crash_loop_requires_two_recent_exits() {
+        let (none, config) = (json!({}), |message| waiting("CreateContainerConfigError", message));
+        let backs_off = waiting("CrashLoopBackOff", "");
         for (restarts, state, last, expected) in [
-            (1, &backs_off, &ran(9, 8, "Error"), Crashing),
-            (1, &ran(9, 8, "Error"), &ran(12, 11, "Error"), Crashing),
-            (1, &ran(40, 1, "Completed"), &ran(80, 41, "Completed"), Crashing),
-            (2, &runs(5), &ran(40, 18, "OOMKilled"), Crashing),
-            (2, &runs(200), &ran(500, 210, "Error"), Crashing),
+            (1, &backs_off, &terminated(9, 8, "Error"), Crashing),
+            (1, &terminated(9, 8, "Error"), &terminated(12, 11, "Error"), Crashing),
+            (
+                1,
+                &terminated(40, 1, "Completed"),
+                &terminated(80, 41, "Completed"),
+                Crashing,
+            ),
+            (2, &running(5), &terminated(40, 18, "OOMKilled"), Crashing),
+            (2, &running(200), &terminated(500, 210, "Error"), Crashing),
             (
                 0,
                 &config("couldn't find key port in ConfigMap apps/shop"),
                 &none,
                 Crashing,
             ),
-            (0, &ran(9, 8, "Error"), &none, Starting),
-            (1, &runs(5), &ran(9, 8, "Error"), Starting),
-            (9, &runs(5), &ran(8000, 8, "Error"), Starting),
-            (2, &runs(70), &ran(90, 85, "Error"), Starting),
-            (2, &runs(5), &ran(90, 85, "Unknown"), Starting),
+            (0, &terminated(9, 8, "Error"), &none, Starting),
+            (1, &running(5), &terminated(9, 8, "Error"), Starting),
+            (9, &running(5), &terminated(8000, 8, "Error"), Starting),
+            (2, &running(70), &terminated(90, 85, "Error"), Starting),
+            (2, &running(5), &terminated(90, 85, "Unknown"), Starting),
             (0, &config("failed to sync configmap cache: timed out"), &none, Waiting),
-            (0, &waits("ImagePullBackOff", ""), &none, Waiting),
-            (0, &waits("ContainerCreating", ""), &none, Waiting),
+            (0, &waiting("ImagePullBackOff", ""), &none, Waiting),
+            (0, &waiting("ContainerCreating", ""), &none, Waiting),
         ] {
             let status = json!({"containerStatuses": [container("app", restarts, state, last)]});
             assert_eq!(pod(&status).state, expected, "{status}");
@@ -306,8 +314,8 @@ mod tests {
     }
 
     #[test]
-    fn lost_readiness_is_told_from_a_slow_start_and_from_a_lost_node() {
-        let app = json!([container("app", 0, &runs(100), &json!({}))]);
+    fn lost_readiness_differs_from_slow_start_and_lost_node() {
+        let app = json!([container("app", 0, &running(100), &json!({}))]);
         let containers_ready = json!({"type": "ContainersReady", "status": "True"});
         for (conditions, expected, changed) in [
             (json!([ready("True", 90)]), Ready, 90),
@@ -316,36 +324,36 @@ mod tests {
             (json!([ready("False", 20), containers_ready]), Waiting, 20),
         ] {
             let pod = pod(&json!({"conditions": conditions, "containerStatuses": app}));
-            assert_eq!((pod.state, pod.changed), (expected, ago(changed)), "{conditions}");
+            assert_eq!((pod.state, pod.changed_at), (expected, ago(changed)), "{conditions}");
         }
     }
 
     #[test]
-    fn an_init_container_runs_the_change_until_it_completes() {
-        let (none, initializing) = (json!({}), waits("PodInitializing", ""));
+    fn running_init_container_counts_as_starting() {
+        let (none, initializing) = (json!({}), waiting("PodInitializing", ""));
         for (init, app, expected) in [
-            (&runs(50), &initializing, Starting),
+            (&running(50), &initializing, Starting),
             (&initializing, &initializing, Waiting),
-            (&ran(50, 40, "Completed"), &waits("ErrImagePull", ""), Waiting),
-            (&ran(50, 40, "Completed"), &initializing, Waiting),
+            (&terminated(50, 40, "Completed"), &waiting("ErrImagePull", ""), Waiting),
+            (&terminated(50, 40, "Completed"), &initializing, Waiting),
         ] {
             let status = json!({"initContainerStatuses": [container("init", 0, init, &none)],
                 "containerStatuses": [container("app", 0, app, &none)]});
             let pod = pod(&status);
-            assert_eq!((pod.state, pod.exit.is_some()), (expected, false), "{status}");
+            assert_eq!((pod.state, pod.last_exit.is_some()), (expected, false), "{status}");
         }
     }
 
     #[test]
-    fn a_native_sidecar_can_crash_loop_and_does_not_start_the_deadline_of_the_others() {
-        let (none, initializing) = (json!({}), waits("PodInitializing", ""));
+    fn native_sidecar_can_crash_but_starts_no_deadline() {
+        let (none, initializing) = (json!({}), waiting("PodInitializing", ""));
         for (restarts, state, last, has_started, expected) in [
-            (0, &runs(500), &none, true, Waiting),
-            (0, &runs(500), &none, false, Starting),
+            (0, &running(500), &none, true, Waiting),
+            (0, &running(500), &none, false, Starting),
             (
                 1,
-                &waits("CrashLoopBackOff", ""),
-                &ran(9, 8, "Completed"),
+                &waiting("CrashLoopBackOff", ""),
+                &terminated(9, 8, "Completed"),
                 false,
                 Crashing,
             ),
@@ -360,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_eviction_for_a_limit_of_the_pod_itself_is_kept() {
+    fn only_eviction_for_own_limit_counts() {
         for (message, expected) in [
             (
                 "Usage of EmptyDir volume \"cache\" exceeds the limit \"1Mi\". ",
@@ -381,16 +389,16 @@ mod tests {
     }
 
     #[test]
-    fn pods_that_cannot_run_name_the_cause() {
+    fn unscheduled_and_terminating_pods_report_cause() {
         let unscheduled = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"});
         let pending = pod(&json!({"conditions": [unscheduled]}));
-        assert_eq!(pending.why, "not scheduled (0/3 nodes are available)");
+        assert_eq!(pending.message, "not scheduled (0/3 nodes are available)");
         let mut deleted = manifest(&json!({"phase": "Failed"}));
         assert!(pod_of("shop", deleted.clone()).is_none(), "it was evicted");
         deleted["metadata"]["deletionTimestamp"] = json!(ago(-20));
         deleted["metadata"]["deletionGracePeriodSeconds"] = json!(30);
         assert!(pod_of("shop-canary", deleted.clone()).is_none());
         let deleted = pod_of("shop", deleted).expect("it still takes its name");
-        assert_eq!((deleted.state, deleted.changed), (Terminating, ago(10)));
+        assert_eq!((deleted.state, deleted.changed_at), (Terminating, ago(10)));
     }
 }

@@ -4,22 +4,22 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, WatchP
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use super::observe::Owner;
+use super::observe::RolloutOwner;
 use crate::error::Error;
 use crate::runtime::patch;
 
 /// The progress as the API server has it. A cached copy could repeat a turn that has passed.
 #[derive(Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Progress {
+pub(super) struct RolloutProgress {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) rollouts: Vec<RolloutStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) watch_progress: Option<WatchProgress>,
 }
 
-impl Progress {
-    pub(super) fn of(status: &ConfigNamespaceStatus) -> Self {
+impl RolloutProgress {
+    pub(super) fn from_status(status: &ConfigNamespaceStatus) -> Self {
         Self {
             rollouts: status.rollouts.clone(),
             watch_progress: status.watch_progress.clone(),
@@ -31,7 +31,11 @@ impl Progress {
         self.rollouts.iter().find(|found| found.config_map_name == name)
     }
 
-    pub(super) async fn store_rollout(&mut self, status: &RolloutStatus, owner: &Owner<'_>) -> Result<(), Error> {
+    pub(super) async fn store_rollout(
+        &mut self,
+        status: &RolloutStatus,
+        owner: &RolloutOwner<'_>,
+    ) -> Result<(), Error> {
         let edit = |next: &mut Self| {
             let mut all = next.rollouts.iter_mut();
             match all.find(|old| old.config_map_name == status.config_map_name) {
@@ -42,13 +46,17 @@ impl Progress {
         self.store(edit, owner).await
     }
 
-    pub(super) async fn store_watch(&mut self, progress: &WatchProgress, owner: &Owner<'_>) -> Result<(), Error> {
+    pub(super) async fn store_watch(
+        &mut self,
+        progress: &WatchProgress,
+        owner: &RolloutOwner<'_>,
+    ) -> Result<(), Error> {
         self.store(|next| next.watch_progress = Some(progress.clone()), owner)
             .await
     }
 
     /// Forgets the rollouts and the watch that `owner` no longer has.
-    pub(super) async fn prune(&mut self, owner: &Owner<'_>) -> Result<(), Error> {
+    pub(super) async fn prune(&mut self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let spec = &owner.object.spec;
         let edit = |next: &mut Self| {
             next.watch_progress.take_if(|_| spec.watch.is_none());
@@ -60,12 +68,12 @@ impl Progress {
         self.store(edit, owner).await
     }
 
-    async fn store(&mut self, edit: impl FnOnce(&mut Self), owner: &Owner<'_>) -> Result<(), Error> {
+    async fn store(&mut self, edit: impl FnOnce(&mut Self), owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let mut next = self.clone();
         edit(&mut next);
         let api = owner
             .context
-            .api::<ConfigNamespace>(&owner.object.namespace().unwrap_or_default());
+            .namespaced_api::<ConfigNamespace>(&owner.object.namespace().unwrap_or_default());
         patch::status(&api, owner.object, Some(&*self), &next).await?;
         *self = next;
         Ok(())

@@ -20,19 +20,19 @@ use confman_translate::rollout::Stage;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, duration, revision, time};
-use super::health::{self, RECOVERY, Scope, Signal};
+use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration, to_revision};
+use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::History;
 use super::observed::Observed;
 use super::{blame, checks};
-use crate::controllers::config_map::plan::Trouble;
-use crate::controllers::config_map::short;
+use crate::controllers::config_map::plan::ProjectionFailure;
+use crate::controllers::config_map::short_digest;
 
 /// A stage waits at least this long for its checks to recover: rates over five minutes are common.
-const MIN_COOL_DOWN: SignedDuration = SignedDuration::from_mins(7);
+const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
 
 /// What the rollout asks of a stage.
-pub(super) struct Target<'a> {
+pub(super) struct StageTarget<'a> {
     /// Digest of the content that is rolled out.
     pub(super) digest: &'a str,
     /// Its log index.
@@ -44,19 +44,19 @@ pub(super) struct Target<'a> {
     /// The longest soak, if an undo is waiting for it.
     pub(super) max_soak: Option<Period>,
     /// The health of the stages before it.
-    pub(super) earlier: Signal,
+    pub(super) earlier_health: HealthSignal,
     /// Log indexes of changes that no pod sees.
-    pub(super) unseen: &'a [i64],
+    pub(super) unprojected: &'a [i64],
     /// Why its `ConfigMap` cannot be written.
-    pub(super) taken: Option<Trouble>,
+    pub(super) write_failure: Option<ProjectionFailure>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
+enum StageState {
     /// No change is watched in it.
     Idle,
     /// Its pods are being replaced, or soak.
-    Turn,
+    Active,
     /// It has passed, and is watched until the bake ends.
     Passed,
     /// Its pods return to the last good content.
@@ -69,13 +69,13 @@ enum Mode {
 /// other content from the `ConfigMap` since.
 pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> String {
     match retries {
-        0 => format!("{revision}-{}", short(digest)),
-        retries => format!("{revision}-{}-{retries}", short(digest)),
+        0 => format!("{revision}-{}", short_digest(digest)),
+        retries => format!("{revision}-{}-{retries}", short_digest(digest)),
     }
 }
 
 /// The log index in the restart annotation of `pod`.
-fn revision_of(pod: &Pod) -> Option<i64> {
+fn pod_revision(pod: &Pod) -> Option<i64> {
     pod.restart.as_deref()?.split_once('-')?.0.parse().ok()
 }
 
@@ -98,12 +98,12 @@ pub(super) fn plan(
     observed: &Observed<'_>,
     facts: &Facts,
     spec: &Stage,
-    target: &Target<'_>,
+    target: &StageTarget<'_>,
     status: &mut StageStatus,
     actions: &mut Actions,
-) -> Signal {
-    let workloads = (0..spec.workloads.len()).map(|index| usable(observed, facts, spec, index, target));
-    let planner = Planner {
+) -> HealthSignal {
+    let workloads = (0..spec.workloads.len()).map(|index| validate_workload(observed, facts, spec, index, target));
+    let planner = StagePlanner {
         observed,
         facts,
         spec,
@@ -112,7 +112,7 @@ pub(super) fn plan(
     };
     let statuses = spec.workloads.iter();
     status.workloads = statuses
-        .map(|name| health::status_of(&status.workloads, name))
+        .map(|name| health::stored_or_new_status(&status.workloads, name))
         .collect();
     let signal = planner.advance(status, actions);
     let undos = blame::undo_steps(
@@ -125,94 +125,97 @@ pub(super) fn plan(
 }
 
 /// The workload at `index` of the stage, or what keeps it from being restarted and the fix.
-fn usable<'a>(
+fn validate_workload<'a>(
     observed: &Observed<'_>,
     facts: &'a Facts,
     spec: &Stage,
     index: usize,
-    target: &Target<'_>,
+    target: &StageTarget<'_>,
 ) -> Result<&'a Workload, String> {
-    let (name, owner, own) = (&spec.workloads[index], observed.owner.name_any(), &spec.config_map);
-    let refused = |why: &str| Err(format!("{}.workloads[{index}]: {why}", spec.field));
-    if let Some((_, message)) = &target.taken {
+    let (name, owner, own_config_map) = (&spec.workloads[index], observed.owner.name_any(), &spec.config_map);
+    let invalid = |why: &str| Err(format!("{}.workloads[{index}]: {why}", spec.field));
+    if let Some((_, message)) = &target.write_failure {
         return Err(format!("{}.configMapName: {message}", spec.field));
     }
     let workload = match facts.workloads.get(name) {
         Some(Ok(workload)) => workload,
-        Some(Err(why)) => return refused(why),
+        Some(Err(why)) => return invalid(why),
         None if facts.workloads.is_empty() => return Ok(&health::NOT_INSTALLED),
-        None => return refused(&format!("there is no {name}. Create it, or remove it from the stage")),
+        None => return invalid(&format!("there is no {name}. Create it, or remove it from the stage")),
     };
     if workload.opt_in.as_ref() != Some(&owner) {
-        return refused(&format!(
+        return invalid(&format!(
             "{name} has not opted in. Add the annotation {ROLLOUT_OPT_IN}: {owner} to the metadata of its manifest"
         ));
     }
-    let mut others = observed.stages.iter().filter(|other| other.config_map != *own);
+    let mut others = observed
+        .stages
+        .iter()
+        .filter(|other| other.config_map != *own_config_map);
     if let Some(other) = others.find(|other| workload.config_maps.contains(&other.config_map)) {
         let (used, stage) = (&other.config_map, &other.name);
-        return refused(&format!(
-            "{name} uses ConfigMap {used} of stage {stage}. Use {own} in its pod template instead"
+        return invalid(&format!(
+            "{name} uses ConfigMap {used} of stage {stage}. Use {own_config_map} in its pod template instead"
         ));
     }
-    if !workload.config_maps.contains(own) {
-        return refused(&format!(
-            "{name} does not use ConfigMap {own}. Add it to envFrom, env or volumes of its pod template, or name it in \
+    if !workload.config_maps.contains(own_config_map) {
+        return invalid(&format!(
+            "{name} does not use ConfigMap {own_config_map}. Add it to envFrom, env or volumes of its pod template, or name it in \
              spec.watch if it reads over HTTP"
         ));
     }
     Ok(workload)
 }
 
-struct Planner<'a> {
+struct StagePlanner<'a> {
     observed: &'a Observed<'a>,
     facts: &'a Facts,
     spec: &'a Stage,
-    target: &'a Target<'a>,
+    target: &'a StageTarget<'a>,
     /// In the order of the spec and of the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
-impl Planner<'_> {
-    fn advance(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+impl StagePlanner<'_> {
+    fn advance(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         if self.target.is_due && status.digest != self.target.digest && !self.is_cooling_down(status, actions) {
-            self.begin(status);
+            self.activate(status);
         }
         if status.digest == self.target.digest {
             status.revision = self.target.revision;
         }
-        let mode = self.mode(status);
+        let state = self.current_state(status);
         let is_rollout_over = self.target.digest == self.target.last_good.digest;
-        if is_rollout_over || mode != Mode::Idle {
+        if is_rollout_over || state != StageState::Idle {
             for (name, workload) in self.spec.workloads.iter().zip(&self.workloads) {
                 if let Ok(workload) = workload {
-                    actions.need_pods(name, workload);
+                    actions.request_pods(name, workload);
                 }
             }
         }
-        match mode {
-            Mode::Idle => self.idle(status),
-            Mode::Abandoned => self.await_next_turn(status, actions),
-            Mode::Restoring => self.restore(status, actions),
-            Mode::Turn => return self.take_turn(status, actions),
-            Mode::Passed => return self.keep_watching(status, actions),
+        match state {
+            StageState::Idle => self.record_idle(status),
+            StageState::Abandoned => self.monitor_abandoned(status, actions),
+            StageState::Restoring => self.advance_restore(status, actions),
+            StageState::Active => return self.advance_active(status, actions),
+            StageState::Passed => return self.monitor_passed(status, actions),
         }
-        Signal::Healthy
+        HealthSignal::Healthy
     }
 
-    fn mode(&self, status: &StageStatus) -> Mode {
+    fn current_state(&self, status: &StageStatus) -> StageState {
         let is_good = status.digest == self.target.last_good.digest;
         let is_current = status.digest == self.target.digest;
         match status.restart {
-            Some(_) if is_good => Mode::Restoring,
-            Some(_) if is_current => Mode::Turn,
-            None if is_good => Mode::Idle,
-            None if is_current => Mode::Passed,
-            Some(_) | None => Mode::Abandoned,
+            Some(_) if is_good => StageState::Restoring,
+            Some(_) if is_current => StageState::Active,
+            None if is_good => StageState::Idle,
+            None if is_current => StageState::Passed,
+            Some(_) | None => StageState::Abandoned,
         }
     }
 
-    fn found(&self) -> impl Iterator<Item = &Workload> {
+    fn usable_workloads(&self) -> impl Iterator<Item = &Workload> {
         self.workloads.iter().flatten().copied()
     }
 
@@ -223,19 +226,20 @@ impl Planner<'_> {
 
     /// Whether the checks still show the harm of content that was taken back. They could not fail the next change then.
     fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
-        let since = time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
-        since.is_some_and(|since| since < duration(self.spec.deadline).max(MIN_COOL_DOWN))
+        let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
+        since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
             && !self.is_undo()
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
     /// Gives the stage the new content.
-    fn begin(&self, status: &mut StageStatus) {
+    fn activate(&self, status: &mut StageStatus) {
         let (history, target) = (self.history(), self.target);
-        let is_of_last_turn = |found: &Publication| revision(found.index) <= status.revision;
-        let is_undone = history.iter().any(is_of_last_turn) && !history.changes().any(is_of_last_turn);
+        let is_from_previous_attempt = |found: &Publication| to_revision(found.index) <= status.revision;
+        let is_undone =
+            history.iter().any(is_from_previous_attempt) && !history.changes().any(is_from_previous_attempt);
         // What an interrupted turn did to a workload does not make it unhealthy, if that is taken back or did no harm.
-        let is_excused = |workload: &&Workload| {
+        let keeps_baseline = |workload: &&Workload| {
             let mut crashing = workload.pods().iter().filter(|pod| pod.state == PodState::Crashing);
             if status.digest == target.last_good.digest {
                 !crashing.any(|pod| pod.restart == status.restart)
@@ -243,13 +247,13 @@ impl Planner<'_> {
                 is_undone || crashing.next().is_none()
             }
         };
-        let excused = self
+        let baselines = self
             .workloads
             .iter()
-            .map(|workload| workload.as_ref().is_ok_and(is_excused));
-        let excused: Vec<_> = excused.collect();
-        for (workload, is_excused) in status.workloads.iter_mut().zip(excused) {
-            workload.was_healthy &= status.restart.is_some() && is_excused;
+            .map(|workload| workload.as_ref().is_ok_and(keeps_baseline));
+        let baselines: Vec<_> = baselines.collect();
+        for (workload, keeps_baseline) in status.workloads.iter_mut().zip(baselines) {
+            workload.was_healthy &= status.restart.is_some() && keeps_baseline;
         }
         target.digest.clone_into(&mut status.digest);
         status.restart = Some(restart_annotation(target.revision, target.digest, target.retries));
@@ -258,57 +262,58 @@ impl Planner<'_> {
         reset(status);
     }
 
-    fn idle(&self, status: &mut StageStatus) {
+    fn record_idle(&self, status: &mut StageStatus) {
         (status.delivered_revision, status.started_at) = (status.revision, None);
         (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
-        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
-            health::record_idle(known, workload.as_ref().copied());
+        for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+            health::record_idle(workload_status, workload.as_ref().copied());
         }
-        status.untested &= !self.found().flat_map(Workload::pods).any(|pod| pod.is_ready);
+        status.untested &= !self.usable_workloads().flat_map(Workload::pods).any(|pod| pod.is_ready);
         if self.facts.workloads.is_empty() {
             status.untested = true;
-            for known in status.workloads.iter_mut().filter(|it| it.state == State::Delivered) {
-                known.message = Some("it does not exist yet, so no pod has tested the change".to_owned());
+            for workload_status in status.workloads.iter_mut().filter(|it| it.state == State::Delivered) {
+                workload_status.message = Some("it does not exist yet, so no pod has tested the change".to_owned());
             }
         }
     }
 
     /// Its pods do not run the new content, so their crash loop blames nothing. It only returns the stage to the last good one.
-    fn await_next_turn(&self, status: &mut StageStatus, actions: &mut Actions) {
+    fn monitor_abandoned(&self, status: &mut StageStatus, actions: &mut Actions) {
         reset(status);
-        actions.requeue_within(health::SOAK_POLL);
-        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+        actions.requeue_within(health::SOAK_POLL_INTERVAL);
+        for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
             let has_crashed = workload.as_ref().is_ok_and(|workload| {
                 let mut pods = workload.pods().iter();
-                health::other_cause(known, workload).is_none() && pods.any(|pod| pod.state == PodState::Crashing)
+                health::other_cause(workload_status, workload).is_none()
+                    && pods.any(|pod| pod.state == PodState::Crashing)
             });
             if has_crashed {
-                known.state = State::Failed;
-            } else if known.state == State::Failed {
-                known.state = State::RollingOut;
+                workload_status.state = State::Failed;
+            } else if workload_status.state == State::Failed {
+                workload_status.state = State::RollingOut;
             }
         }
     }
 
-    fn take_turn(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
-        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+    fn advance_active(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
+        for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
             if let Ok(workload) = workload
                 && workload.restart != status.restart
             {
-                record_baseline(known, workload, self.facts.now);
+                record_baseline(workload_status, workload, self.facts.now);
             }
         }
         let mut signal = self.assess(status, actions);
         let soak = match (&status.failure, self.target.max_soak) {
-            (Some(_), _) => self.soak().max(RECOVERY),
+            (Some(_), _) => self.soak_period().max(RECOVERY_PERIOD),
             (None, _) if self.has_no_pods() => Period::ZERO,
-            (None, Some(max)) => self.soak().min(max),
-            (None, None) => self.soak(),
+            (None, Some(max)) => self.soak_period().min(max),
+            (None, None) => self.soak_period(),
         };
         if !self.is_undo() {
-            signal = signal.max(self.target.earlier);
+            signal = signal.max(self.target.earlier_health);
         }
-        let has_soaked = signal.has_lasted(soak, &mut status.soaking_since, self.facts.now, actions);
+        let has_soaked = signal.advance_timer(soak, &mut status.soaking_since, self.facts.now, actions);
         if has_soaked && status.pending_undos.is_empty() {
             (status.restart, status.soaking_since) = (None, None);
             (status.failure, status.change_blamed) = (None, false);
@@ -318,12 +323,12 @@ impl Planner<'_> {
         signal
     }
 
-    fn keep_watching(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+    fn monitor_passed(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         status.delivered_revision = status.revision;
-        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+        for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
             // It was added to the stage after its turn.
-            if let (Ok(workload), None) = (workload, &known.template) {
-                record_baseline(known, workload, self.facts.now);
+            if let (Ok(workload), None) = (workload, &workload_status.template) {
+                record_baseline(workload_status, workload, self.facts.now);
             }
         }
         let signal = self.assess(status, actions);
@@ -331,37 +336,37 @@ impl Planner<'_> {
         if status.failure.is_none() {
             return signal;
         }
-        let has_recovered = signal.has_lasted(RECOVERY, &mut status.soaking_since, self.facts.now, actions);
+        let has_recovered = signal.advance_timer(RECOVERY_PERIOD, &mut status.soaking_since, self.facts.now, actions);
         if has_recovered && status.pending_undos.is_empty() {
             (status.failure, status.change_blamed, status.soaking_since) = (None, false, None);
         }
-        Signal::Broken
+        HealthSignal::Unhealthy
     }
 
     /// A failure that was not blamed on the change is cleared, which retries the stage, once the workloads have soaked with the
     /// last good content or have a new pod template.
-    fn restore(&self, status: &mut StageStatus, actions: &mut Actions) {
+    fn advance_restore(&self, status: &mut StageStatus, actions: &mut Actions) {
         let (signal, _) = self.assess_pods(status, false, actions);
         let will_retry = status.failure.is_some() && !status.change_blamed;
         let soak = if will_retry {
-            self.soak().max(RECOVERY)
+            self.soak_period().max(RECOVERY_PERIOD)
         } else {
             Period::ZERO
         };
         let mut pairs = status.workloads.iter().zip(&self.workloads);
-        let has_new_template = pairs.any(|(known, found)| {
+        let has_new_template = pairs.any(|(workload_status, found)| {
             found
                 .as_ref()
-                .is_ok_and(|it| known.template.as_ref() != Some(&it.template))
+                .is_ok_and(|it| workload_status.template.as_ref() != Some(&it.template_digest))
         });
-        let is_restored = signal.has_lasted(soak, &mut status.soaking_since, self.facts.now, actions);
+        let is_restored = signal.advance_timer(soak, &mut status.soaking_since, self.facts.now, actions);
         if will_retry && (is_restored || has_new_template) {
             status.failure = None;
             actions.requeue_within(Duration::ZERO);
         }
         if is_restored {
             status.restart = None;
-            self.idle(status);
+            self.record_idle(status);
         }
     }
 
@@ -371,79 +376,87 @@ impl Planner<'_> {
     }
 
     fn has_no_pods(&self) -> bool {
-        self.found().all(|workload| workload.desired == 0)
+        self.usable_workloads().all(|workload| workload.desired == 0)
     }
 
-    fn soak(&self) -> Period {
+    fn soak_period(&self) -> Period {
         let probes = self
-            .found()
+            .usable_workloads()
             .map(|workload| Period::from_secs(workload.liveness_seconds));
         let probes = probes.filter(|_| self.spec.has_default_soak);
         probes.fold(self.spec.soak, Period::max)
     }
 
     /// Assesses pods and checks, and records a failure.
-    fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+    fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
-        let has_soaking_workload = status.workloads.iter().any(|known| known.ready_pods.is_some());
+        let has_soaking_workload = status
+            .workloads
+            .iter()
+            .any(|workload_status| workload_status.ready_pods.is_some());
         let has_begun = has_soaking_workload || !status.checks.is_empty();
         let mut failed_check = None;
         status.blocked = None;
         if has_begun && has_ready_pod && !self.is_undo() {
-            let started = time(status.started_at.as_ref()).unwrap_or(self.facts.now);
+            let started = parse_time(status.started_at.as_ref()).unwrap_or(self.facts.now);
             status.started_at = Some(started.to_string());
             let (rules, deadline) = (&self.spec.checks, self.spec.deadline);
-            let outcome = checks::assess(&mut status.checks, rules, started, deadline, self.facts, actions);
+            let outcome = checks::assess_checks(&mut status.checks, rules, started, deadline, self.facts, actions);
             (signal, failed_check, status.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
         }
-        if let Some(failure) = blame::failure(&status.workloads, &self.workloads, failed_check) {
-            self.fail(status, &failure);
+        if let Some(failure) = blame::find_failure(&status.workloads, &self.workloads, failed_check) {
+            self.record_failure(status, &failure);
         }
         signal
     }
 
     /// Restarts the workloads and assesses their pods. Also tells whether a pod with the stage's content is ready.
-    fn assess_pods(&self, status: &mut StageStatus, is_change: bool, actions: &mut Actions) -> (Signal, bool) {
-        let (good, started) = (self.target.last_good.revision, time(status.started_at.as_ref()));
+    fn assess_pods(&self, status: &mut StageStatus, is_change: bool, actions: &mut Actions) -> (HealthSignal, bool) {
+        let (good, started) = (self.target.last_good.revision, parse_time(status.started_at.as_ref()));
         // The kubelet reads the ConfigMap at every container start. Pods of abandoned turns may still have mounted their own.
         let has_reloaded = |pod: &Pod| {
             let has_restarted = pod
-                .exit
+                .last_exit
                 .as_ref()
                 .zip(started)
-                .is_some_and(|(exit, at)| exit.started > at);
-            is_change && has_restarted && revision_of(pod).is_none_or(|revision| revision <= good)
+                .is_some_and(|(exit, at)| exit.started_at > at);
+            is_change && has_restarted && pod_revision(pod).is_none_or(|revision| revision <= good)
         };
         let is_installed = !self.facts.workloads.is_empty();
-        let scope = Scope {
+        let scope = ChangeScope {
             restart: status.restart.as_deref().filter(|_| is_installed),
             has_reloaded: &has_reloaded,
             deadline: self.spec.deadline,
             now: self.facts.now,
         };
         let abandoned = good.saturating_add(1)..=self.target.revision;
-        let mut signal = Signal::Healthy;
-        for ((name, workload), known) in self
+        let mut signal = HealthSignal::Healthy;
+        for ((name, workload), workload_status) in self
             .spec
             .workloads
             .iter()
             .zip(&self.workloads)
             .zip(&mut status.workloads)
         {
-            signal = signal.max(health::assess(known, workload.as_ref().copied(), &scope, actions));
+            signal = signal.max(health::assess_workload(
+                workload_status,
+                workload.as_ref().copied(),
+                &scope,
+                actions,
+            ));
             let found = workload.as_ref().ok().zip(scope.restart);
             let step = found.and_then(|(workload, restart)| restart_step(name, workload, restart, &abandoned));
             // The step is tried again, and its denial stands until it succeeds.
-            let denial = known.denial.take().filter(|_| step.is_some());
-            record_denial(known, denial);
+            let denial = workload_status.denial.take().filter(|_| step.is_some());
+            record_denial(workload_status, denial);
             actions.steps.extend(step);
         }
-        let mut pods = self.found().flat_map(|workload| scope.pods(workload));
+        let mut pods = self.usable_workloads().flat_map(|workload| scope.pods(workload));
         (signal, pods.any(|pod| pod.state == PodState::Ready))
     }
 
     /// Records `failure`, and what is undone for it. An earlier one with another cause does not hide it.
-    fn fail(&self, status: &mut StageStatus, failure: &blame::Failure) {
+    fn record_failure(&self, status: &mut StageStatus, failure: &blame::HealthFailure) {
         if status.change_blamed || (status.failure.is_some() && failure.other_cause.is_some()) {
             return;
         }
@@ -452,14 +465,14 @@ impl Planner<'_> {
         let has_failed_before = earlier.is_some_and(|at| {
             // Content also changes without a publication, as when a parent makes a key final. No undo takes that back.
             let failed = History::between(&self.observed.publications, self.target.last_good.revision, at);
-            failed.changes().next().is_none() || history.changes().any(|found| revision(found.index) <= at)
+            failed.changes().next().is_none() || history.changes().any(|found| to_revision(found.index) <= at)
         });
-        let excuse = has_failed_before.then_some(blame::FAILED_BEFORE);
+        let exemption = has_failed_before.then_some(blame::EARLIER_FAILURE_MESSAGE);
         let suspects = history.changes();
-        let suspects = suspects.filter(|found| !self.target.unseen.contains(&revision(found.index)));
-        let cause = format!("stage {} failed: {}", status.name, failure.why);
-        let own = &self.observed.owner.spec.path;
-        let (message, undos) = blame::verdict(cause, failure.other_cause.or(excuse), suspects, own);
+        let suspects = suspects.filter(|found| !self.target.unprojected.contains(&to_revision(found.index)));
+        let cause = format!("stage {} failed: {}", status.name, failure.message);
+        let own_path = &self.observed.owner.spec.path;
+        let (message, undos) = blame::select_undos(cause, failure.other_cause.or(exemption), suspects, own_path);
         (status.failure, status.pending_undos) = (Some(message), undos);
         status.change_blamed = failure.other_cause.is_none();
         if status.change_blamed && !has_failed_before {
@@ -470,16 +483,17 @@ impl Planner<'_> {
 
 /// Records how a workload is until it is restarted. Unless it is blocked, that follows the write of its `ConfigMap` at once,
 /// so pods that turn unhealthy in between may have the change.
-fn record_baseline(known: &mut WorkloadStatus, workload: &Workload, now: Timestamp) {
-    let is_unchanged = known.state != State::Waiting && known.template.as_ref() == Some(&workload.template);
-    known.was_healthy = (known.was_healthy && is_unchanged) || health::is_healthy(workload, now);
-    known.was_down = !known.was_healthy && health::is_down(workload);
-    known.template = Some(workload.template.clone());
+fn record_baseline(workload_status: &mut WorkloadStatus, workload: &Workload, now: Timestamp) {
+    let is_unchanged =
+        workload_status.state != State::Waiting && workload_status.template.as_ref() == Some(&workload.template_digest);
+    workload_status.was_healthy = (workload_status.was_healthy && is_unchanged) || health::is_healthy(workload, now);
+    workload_status.was_down = !workload_status.was_healthy && health::is_down(workload);
+    workload_status.template = Some(workload.template_digest.clone());
 }
 
 fn mark_delivered(status: &mut StageStatus) {
-    for known in status.workloads.iter_mut().filter(|it| it.state == State::Soaking) {
-        known.state = State::Delivered;
+    for workload_status in status.workloads.iter_mut().filter(|it| it.state == State::Soaking) {
+        workload_status.state = State::Delivered;
     }
 }
 
@@ -498,11 +512,11 @@ fn restart_step(
         });
     }
     // Before its controller has seen the template, it would recreate the pod as it was.
-    if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.hold.is_some() {
+    if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.update_blocker.is_some() {
         return None;
     }
     let stuck = workload.pods().iter().find(|pod| {
-        let is_abandoned = revision_of(pod).is_some_and(|at| abandoned.contains(&at));
+        let is_abandoned = pod_revision(pod).is_some_and(|at| abandoned.contains(&at));
         !pod.is_ready && pod.state != PodState::Terminating && is_abandoned && pod.restart.as_deref() != Some(restart)
     })?;
     Some(Step::DeletePod {

@@ -13,7 +13,7 @@ use confman_crds::{StageStatus, WorkloadKind};
 use self::simulation::World;
 
 /// The operator is killed after each write, after every other one, or never.
-const LIFETIMES: [usize; 3] = [1, 2, usize::MAX];
+const WRITE_LIMITS: [usize; 3] = [1, 2, usize::MAX];
 
 fn world() -> World {
     World::new(WorkloadKind::Deployment, usize::MAX)

@@ -9,14 +9,14 @@ use confman_crds::{DeliveryState as State, WatchProgress, WorkloadStatus};
 use confman_translate::rollout::WatchSettings;
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, PodState, Workload, duration, revision, time};
-use super::health::{self, RECOVERY, Scope, Signal};
-use super::history::{History, remember};
-use super::plan::STOPPED_POLL;
+use super::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration, to_revision};
+use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
+use super::history::{History, record_indexes};
+use super::plan::STOPPED_POLL_INTERVAL;
 use super::{blame, checks};
 
 /// A publish that is noticed later than this is compared with the pod templates of the last poll before it.
-const PROMPT: SignedDuration = SignedDuration::from_secs(15);
+const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 
 /// The settings and stored progress of a watch.
 pub(super) struct Observed<'a> {
@@ -29,7 +29,7 @@ pub(super) struct Observed<'a> {
 }
 
 /// The progress of a watch that is configured at the log index `revision`.
-pub(super) fn adopted(cluster_id: &str, revision: i64) -> WatchProgress {
+pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress {
     WatchProgress {
         cluster_id: cluster_id.to_owned(),
         first_revision: revision,
@@ -46,13 +46,13 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
     let names = &observed.settings.workloads;
     progress.workloads = names
         .iter()
-        .map(|name| health::status_of(&progress.workloads, name))
+        .map(|name| health::stored_or_new_status(&progress.workloads, name))
         .collect();
     let mut workloads = Vec::new();
     for (index, name) in names.iter().enumerate() {
         workloads.push(match facts.workloads.get(name) {
             Some(Ok(workload)) => {
-                actions.need_pods(name, workload);
+                actions.request_pods(name, workload);
                 Ok(workload)
             }
             Some(Err(why)) => Err(format!("spec.watch.workloads[{index}]: {why}")),
@@ -62,14 +62,14 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
             )),
         });
     }
-    let planner = Planner {
+    let planner = WatchPlanner {
         observed,
         facts,
         workloads,
     };
     if progress.pending_undos.is_empty() {
-        planner.notice_publications(&mut progress);
-        planner.bake(&mut progress, &mut actions);
+        planner.track_new_publications(&mut progress);
+        planner.advance_bake(&mut progress, &mut actions);
     }
     let undos = blame::undo_steps(
         &mut progress.pending_undos,
@@ -77,20 +77,24 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
         &observed.publications,
     );
     actions.steps.extend(undos);
-    if progress.workloads.iter().any(|known| known.state == State::Waiting) {
-        actions.requeue_within(STOPPED_POLL);
+    if progress
+        .workloads
+        .iter()
+        .any(|workload_status| workload_status.state == State::Waiting)
+    {
+        actions.requeue_within(STOPPED_POLL_INTERVAL);
     }
     (progress, actions)
 }
 
-struct Planner<'a> {
+struct WatchPlanner<'a> {
     observed: &'a Observed<'a>,
     facts: &'a Facts,
     /// In the order of the spec and of the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
-impl Planner<'_> {
+impl WatchPlanner<'_> {
     /// What has not finished its bake.
     fn baking(&self, progress: &WatchProgress) -> History<'_> {
         let (after, up_to) = (progress.delivered_revision, progress.revision);
@@ -104,7 +108,7 @@ impl Planner<'_> {
     }
 
     /// Starts to watch new publications. They join the suspects, unless the earlier ones have proved harmless or have failed.
-    fn notice_publications(&self, progress: &mut WatchProgress) {
+    fn track_new_publications(&self, progress: &mut WatchProgress) {
         let newer = History::between(&self.observed.publications, progress.revision, i64::MAX);
         let (Some(first), Some(last)) = (newer.iter().next(), newer.iter().next_back()) else {
             return;
@@ -113,62 +117,65 @@ impl Planner<'_> {
         let baking = self.baking(progress);
         let mut suspects = baking
             .changes()
-            .filter(|it| revision(it.index) > progress.suspects_after);
+            .filter(|it| to_revision(it.index) > progress.suspects_after);
         let is_unproven = |suspect: &Publication| {
-            let since = time(progress.healthy_since.as_ref()).map(|since| since.max(self.published_at(suspect)));
-            since.is_none_or(|since| published.duration_since(since) < duration(DEFAULT_SOAK))
+            let since = parse_time(progress.healthy_since.as_ref()).map(|since| since.max(self.published_at(suspect)));
+            since.is_none_or(|since| published.duration_since(since) < to_duration(DEFAULT_SOAK))
         };
         if progress.failure.is_some() || !suspects.next_back().is_some_and(is_unproven) {
             (progress.suspects_after, progress.started_at) = (progress.revision, Some(published.to_string()));
             (progress.failure, progress.change_blamed, progress.checks) = (None, false, Vec::new());
-            for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-                self.record_baseline(known, workload.as_ref().ok().copied(), published);
+            for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+                self.record_baseline(workload_status, workload.as_ref().ok().copied(), published);
             }
         }
-        progress.revision = revision(last.index);
+        progress.revision = to_revision(last.index);
         let baking = self.baking(progress);
-        remember(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
+        record_indexes(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
     }
 
     /// Records how a workload was at the time of a publish, by what its pods tell of the past.
-    fn record_baseline(&self, known: &mut WorkloadStatus, workload: Option<&Workload>, published: Timestamp) {
+    fn record_baseline(&self, workload_status: &mut WorkloadStatus, workload: Option<&Workload>, published: Timestamp) {
         let Some(workload) = workload else {
-            return (known.was_healthy, known.template) = (false, None);
+            return (workload_status.was_healthy, workload_status.template) = (false, None);
         };
-        let had_crashed = known.crash_loop.is_some() || known.state == State::Failed;
+        let had_crashed = workload_status.crash_loop.is_some() || workload_status.state == State::Failed;
         // Pods report whole seconds.
         let was_failing = workload.pods().iter().any(|pod| {
-            let is_older = pod.changed.as_second() < published.as_second();
+            let is_older = pod.changed_at.as_second() < published.as_second();
             let is_failing = pod.state == PodState::LostReadiness || health::is_failing(pod, published);
             (is_older && is_failing) || (had_crashed && pod.state == PodState::Crashing)
         });
         // A rollout or Reloader may have restarted it for this very publish.
-        let was_settled = known.was_healthy && known.template.as_ref() == Some(&workload.template);
-        known.was_healthy = (was_settled || health::is_settled(workload)) && !was_failing;
-        if known.template.is_none() || self.facts.now.duration_since(published) < PROMPT {
-            known.template = Some(workload.template.clone());
+        let was_settled =
+            workload_status.was_healthy && workload_status.template.as_ref() == Some(&workload.template_digest);
+        workload_status.was_healthy = (was_settled || health::is_fully_updated(workload)) && !was_failing;
+        if workload_status.template.is_none() || self.facts.now.duration_since(published) < MAX_BASELINE_DELAY {
+            workload_status.template = Some(workload.template_digest.clone());
         }
-        (known.interruptions, known.crash_loop) = (0, None);
+        (workload_status.interruptions, workload_status.crash_loop) = (0, None);
     }
 
-    fn bake(&self, progress: &mut WatchProgress, actions: &mut Actions) {
+    fn advance_bake(&self, progress: &mut WatchProgress, actions: &mut Actions) {
         if self.baking(progress).changes().next().is_some() {
             let signal = self.assess(progress, actions);
-            self.deliver(progress, signal, actions);
+            self.mark_baked_changes(progress, signal, actions);
         }
         if self.baking(progress).changes().next().is_none() {
-            self.idle(progress);
+            self.record_idle(progress);
         }
     }
 
-    fn idle(&self, progress: &mut WatchProgress) {
+    fn record_idle(&self, progress: &mut WatchProgress) {
         (progress.delivered_revision, progress.suspects_after) = (progress.revision, progress.revision);
         (progress.failure, progress.change_blamed, progress.blocked) = (None, false, None);
         (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
-        for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-            health::record_idle(known, workload.as_ref().copied());
-            known.was_healthy = workload.as_ref().is_ok_and(|workload| health::is_settled(workload));
-            known.template = workload.as_ref().ok().map(|workload| workload.template.clone());
+        for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+            health::record_idle(workload_status, workload.as_ref().copied());
+            workload_status.was_healthy = workload
+                .as_ref()
+                .is_ok_and(|workload| health::is_fully_updated(workload));
+            workload_status.template = workload.as_ref().ok().map(|workload| workload.template_digest.clone());
         }
     }
 
@@ -179,42 +186,50 @@ impl Planner<'_> {
     }
 
     /// Assesses pods and checks, and records a failure.
-    fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> Signal {
+    fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
         let (settings, now) = (self.observed.settings, self.facts.now);
-        let scope = Scope {
+        let scope = ChangeScope {
             restart: None,
             has_reloaded: &|_| false,
             deadline: settings.deadline,
             now,
         };
-        let mut signal = Signal::Healthy;
-        for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-            signal = signal.max(health::assess(known, workload.as_ref().copied(), &scope, actions));
+        let mut signal = HealthSignal::Healthy;
+        for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+            signal = signal.max(health::assess_workload(
+                workload_status,
+                workload.as_ref().copied(),
+                &scope,
+                actions,
+            ));
         }
         let mut pods = self.workloads.iter().flatten().flat_map(|workload| workload.pods());
         let has_reader = pods.any(|pod| !matches!(pod.state, PodState::Waiting | PodState::Terminating));
         let mut failed_check = None;
         progress.blocked = None;
         if has_reader || self.workloads.is_empty() {
-            let started = time(progress.started_at.as_ref()).unwrap_or(now);
+            let started = parse_time(progress.started_at.as_ref()).unwrap_or(now);
             let (rules, deadline) = (&settings.checks, settings.deadline);
-            let outcome = checks::assess(&mut progress.checks, rules, started, deadline, self.facts, actions);
+            let outcome = checks::assess_checks(&mut progress.checks, rules, started, deadline, self.facts, actions);
             (signal, failed_check, progress.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
         }
-        let failure = blame::failure(&progress.workloads, &self.workloads, failed_check);
-        let is_new = |it: &blame::Failure| progress.failure.is_none() || it.other_cause.is_none();
+        let failure = blame::find_failure(&progress.workloads, &self.workloads, failed_check);
+        let is_new = |it: &blame::HealthFailure| progress.failure.is_none() || it.other_cause.is_none();
         if let Some(failure) = failure.filter(|it| !progress.change_blamed && is_new(it)) {
             let baking = self.baking(progress);
             let (suspects, earlier): (Vec<_>, Vec<_>) = baking
                 .changes()
-                .partition(|it| revision(it.index) > progress.suspects_after);
-            let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&revision(it.index));
-            let excuse = failure
+                .partition(|it| to_revision(it.index) > progress.suspects_after);
+            let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&to_revision(it.index));
+            let exemption = failure
                 .other_cause
-                .or(earlier.iter().any(has_failed).then_some(blame::FAILED_BEFORE));
-            let cause = format!("watch failed: {}", failure.why);
-            let (message, undos) = blame::verdict(cause, excuse, suspects.iter().copied(), self.observed.path);
-            remember(&mut progress.failed, suspects.into_iter().filter(|_| excuse.is_none()));
+                .or(earlier.iter().any(has_failed).then_some(blame::EARLIER_FAILURE_MESSAGE));
+            let cause = format!("watch failed: {}", failure.message);
+            let (message, undos) = blame::select_undos(cause, exemption, suspects.iter().copied(), self.observed.path);
+            record_indexes(
+                &mut progress.failed,
+                suspects.into_iter().filter(|_| exemption.is_none()),
+            );
             (progress.failure, progress.pending_undos) = (Some(message), undos);
             progress.change_blamed = failure.other_cause.is_none();
         }
@@ -222,23 +237,23 @@ impl Planner<'_> {
     }
 
     /// Delivers the changes after which everything has been healthy for the bake time.
-    fn deliver(&self, progress: &mut WatchProgress, signal: Signal, actions: &mut Actions) {
+    fn mark_baked_changes(&self, progress: &mut WatchProgress, signal: HealthSignal, actions: &mut Actions) {
         let now = self.facts.now;
-        let is_steady = signal.has_lasted(RECOVERY, &mut progress.healthy_since, now, actions);
+        let is_steady = signal.advance_timer(RECOVERY_PERIOD, &mut progress.healthy_since, now, actions);
         if is_steady {
             (progress.failure, progress.change_blamed) = (None, false);
         }
-        let since = time(progress.healthy_since.as_ref());
-        let Some(since) = since.filter(|_| signal == Signal::Healthy && progress.failure.is_none()) else {
+        let since = parse_time(progress.healthy_since.as_ref());
+        let Some(since) = since.filter(|_| signal == HealthSignal::Healthy && progress.failure.is_none()) else {
             return;
         };
         for publication in self.baking(progress).iter() {
-            let left =
-                duration(self.observed.settings.bake) - now.duration_since(since.max(self.published_at(publication)));
-            if left.is_positive() && !self.has_no_readers() {
-                return actions.requeue_within(left.unsigned_abs());
+            let remaining = to_duration(self.observed.settings.bake)
+                - now.duration_since(since.max(self.published_at(publication)));
+            if remaining.is_positive() && !self.has_no_readers() {
+                return actions.requeue_within(remaining.unsigned_abs());
             }
-            progress.delivered_revision = revision(publication.index);
+            progress.delivered_revision = to_revision(publication.index);
         }
     }
 }

@@ -10,36 +10,38 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use kube::core::Selector;
 
 use super::facts::Workload;
-use super::pod::detailed;
-use crate::controllers::config_map::short;
+use super::pod::with_detail;
+use crate::controllers::config_map::short_digest;
 
-const PAUSED: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
-const ON_DELETE: &str = "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
-const PARTITIONED: &str = "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
+const PAUSED_MESSAGE: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
+const ON_DELETE_MESSAGE: &str =
+    "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
+const PARTITIONED_MESSAGE: &str =
+    "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
 /// Prefixes of pod template annotations that restart pods or describe the platform, and change nothing that a pod runs.
-const NEUTRAL_ANNOTATIONS: [&str; 4] = [
+const IGNORED_ANNOTATIONS: [&str; 4] = [
     ROLLOUT_RESTART,
     "kubectl.kubernetes.io/restartedAt",
     "reloader.stakater.com/",
     "autopilot.gke.io/",
 ];
 /// Prefix of the environment variables by which Reloader restarts pods.
-const RELOADER_VARIABLE: &str = "STAKATER_";
+const RELOADER_VARIABLE_PREFIX: &str = "STAKATER_";
 /// Seconds for the kubelet's first back-off and the start of a container.
 const RESTART_SECONDS: u32 = 10;
 
-pub(super) fn of_deployment(object: Deployment) -> Workload {
+pub(super) fn from_deployment(object: Deployment) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let mut conditions = status.conditions.iter().flatten();
-    let refused = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
+    let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
     Workload {
-        create_error: refused.map(|found| detailed("ReplicaFailure", found.message.as_deref())),
-        hold: (spec.paused == Some(true)).then_some(PAUSED),
+        create_error: replica_failure.map(|found| with_detail("ReplicaFailure", found.message.as_deref())),
+        update_blocker: (spec.paused == Some(true)).then_some(PAUSED_MESSAGE),
         desired: spec.replicas.unwrap_or(1),
         total: status.replicas.unwrap_or(0),
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common(
+        ..common_fields(
             &object.metadata,
             status.observed_generation,
             spec.selector,
@@ -48,18 +50,18 @@ pub(super) fn of_deployment(object: Deployment) -> Workload {
     }
 }
 
-pub(super) fn of_stateful_set(object: StatefulSet) -> Workload {
+pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let strategy = spec.update_strategy.unwrap_or_default();
     let partition = strategy.rolling_update.and_then(|update| update.partition);
-    let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE);
+    let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE);
     Workload {
-        hold: on_delete.or((partition > Some(0)).then_some(PARTITIONED)),
+        update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common(
+        ..common_fields(
             &object.metadata,
             status.observed_generation,
             spec.selector,
@@ -68,16 +70,16 @@ pub(super) fn of_stateful_set(object: StatefulSet) -> Workload {
     }
 }
 
-pub(super) fn of_daemon_set(object: DaemonSet) -> Workload {
+pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
     Workload {
-        hold: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE),
+        update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
         desired: status.desired_number_scheduled,
         total: status.current_number_scheduled,
         updated: status.updated_number_scheduled.unwrap_or(0),
         available: status.number_available.unwrap_or(0),
-        ..common(
+        ..common_fields(
             &object.metadata,
             status.observed_generation,
             spec.selector,
@@ -86,7 +88,7 @@ pub(super) fn of_daemon_set(object: DaemonSet) -> Workload {
     }
 }
 
-fn common(
+fn common_fields(
     metadata: &ObjectMeta,
     observed: Option<i64>,
     selector: LabelSelector,
@@ -96,12 +98,12 @@ fn common(
     Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
         opt_in: annotation(metadata, ROLLOUT_OPT_IN),
-        config_maps: template.spec.as_ref().map(config_maps).unwrap_or_default(),
+        config_maps: template.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
         restart: template
             .metadata
             .as_ref()
-            .and_then(|of| annotation(of, ROLLOUT_RESTART)),
-        template: template_digest(template),
+            .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART)),
+        template_digest: template_digest(template),
         liveness_seconds: template.spec.as_ref().map_or(0, liveness_seconds),
         is_observed: observed >= metadata.generation,
         // The API server has validated it. Pods are also told apart by their owner.
@@ -112,7 +114,7 @@ fn common(
 
 fn template_digest(template: &PodTemplateSpec) -> String {
     let mut metadata = template.metadata.clone().unwrap_or_default();
-    let is_neutral = |name: &str| NEUTRAL_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
+    let is_neutral = |name: &str| IGNORED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.retain(|name, _| !is_neutral(name));
     let mut spec = template.spec.clone();
@@ -123,11 +125,11 @@ fn template_digest(template: &PodTemplateSpec) -> String {
             .chain(spec.init_containers.iter_mut().flatten())
         {
             let mut env = container.env.take().unwrap_or_default();
-            env.retain(|variable| !variable.name.starts_with(RELOADER_VARIABLE));
+            env.retain(|variable| !variable.name.starts_with(RELOADER_VARIABLE_PREFIX));
             container.env = Some(env).filter(|env| !env.is_empty());
         }
     }
-    short(&Digest::of_canonical(&(metadata, spec)).to_string())
+    short_digest(&Digest::of_canonical(&(metadata, spec)).to_string())
 }
 
 /// A container that hangs ignores SIGTERM too, so each failure takes the grace period. Unset fields have Kubernetes' defaults.
@@ -151,7 +153,7 @@ fn liveness_seconds(spec: &PodSpec) -> u32 {
     })
 }
 
-fn config_maps(spec: &PodSpec) -> BTreeSet<String> {
+fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
         let all = container.env_from.iter().flatten();
@@ -161,7 +163,10 @@ fn config_maps(spec: &PodSpec) -> BTreeSet<String> {
     }
     for volume in spec.volumes.iter().flatten() {
         names.extend(volume.config_map.iter().map(|source| source.name.clone()));
-        let sources = volume.projected.iter().flat_map(|of| of.sources.iter().flatten());
+        let sources = volume
+            .projected
+            .iter()
+            .flat_map(|projected| projected.sources.iter().flatten());
         names.extend(sources.filter_map(|source| Some(source.config_map.as_ref()?.name.clone())));
     }
     names
@@ -178,11 +183,11 @@ mod tests {
         container["name"] = json!("app");
         let template = json!({"metadata": {"annotations": annotations}, "spec": {"containers": [container]}});
         let object = json!({"spec": {"selector": {}, "template": template}});
-        of_deployment(serde_json::from_value(object).expect("a Deployment"))
+        from_deployment(serde_json::from_value(object).expect("a Deployment"))
     }
 
     #[test]
-    fn restarts_by_reloader_kubectl_or_a_rollout_leave_the_template_digest() {
+    fn restart_markers_do_not_change_template_digest() {
         let env = |name: &str| json!({"env": [{"name": name, "value": "1"}]});
         let none = json!({});
         for (annotations, container, is_same) in [
@@ -199,13 +204,14 @@ mod tests {
             (none.clone(), json!({"image": "v2"}), false),
             (json!({"checksum/config": "a"}), none.clone(), false),
         ] {
-            let is_unchanged = deployment(&annotations, &container).template == deployment(&none, &none).template;
+            let is_unchanged =
+                deployment(&annotations, &container).template_digest == deployment(&none, &none).template_digest;
             assert_eq!(is_unchanged, is_same, "{annotations} {container}");
         }
     }
 
     #[test]
-    fn two_liveness_failures_take_the_probes_time_twice() {
+    fn liveness_seconds_covers_two_probe_failures() {
         let slow = json!({"initialDelaySeconds": 60, "periodSeconds": 30, "failureThreshold": 5});
         for (probe, seconds) in [(Value::Null, 0), (json!({}), 140), (slow, 500)] {
             let workload = deployment(&json!({}), &json!({"livenessProbe": probe}));
@@ -214,26 +220,30 @@ mod tests {
     }
 
     #[test]
-    fn config_maps_are_found_wherever_a_pod_can_use_them() {
+    fn config_maps_are_found_in_env_and_volumes() {
         let spec = json!({"containers": [{"name": "a", "envFrom": [{"configMapRef": {"name": "all"}}]}],
             "initContainers": [{"name": "b", "env": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "one", "key": "a"}}}]}],
             "volumes": [{"name": "c", "configMap": {"name": "files"}},
                 {"name": "d", "projected": {"sources": [{"configMap": {"name": "projected"}}]}}]});
-        let found = config_maps(&serde_json::from_value(spec).expect("a pod"));
+        let found = referenced_config_maps(&serde_json::from_value(spec).expect("a pod"));
         assert_eq!(Vec::from_iter(found), ["all", "files", "one", "projected"]);
     }
 
     #[test]
-    fn workloads_that_do_not_replace_their_pods_say_so() {
+    fn paused_on_delete_or_partitioned_workload_is_blocked() {
         let with = |name: &str, value: Value| json!({"spec": {"selector": {}, "template": {}, name: value}});
-        let set =
-            |strategy| of_stateful_set(serde_json::from_value(with("updateStrategy", strategy)).expect("a set")).hold;
-        assert_eq!(set(json!({"type": "OnDelete"})), Some(ON_DELETE));
-        assert_eq!(set(json!({"rollingUpdate": {"partition": 2}})), Some(PARTITIONED));
+        let set = |strategy| {
+            from_stateful_set(serde_json::from_value(with("updateStrategy", strategy)).expect("a set")).update_blocker
+        };
+        assert_eq!(set(json!({"type": "OnDelete"})), Some(ON_DELETE_MESSAGE));
+        assert_eq!(
+            set(json!({"rollingUpdate": {"partition": 2}})),
+            Some(PARTITIONED_MESSAGE)
+        );
         assert_eq!(set(json!({"rollingUpdate": {"partition": 0}})), None);
         let daemons = serde_json::from_value(with("updateStrategy", json!({"type": "OnDelete"}))).expect("a set");
-        assert_eq!(of_daemon_set(daemons).hold, Some(ON_DELETE));
+        assert_eq!(from_daemon_set(daemons).update_blocker, Some(ON_DELETE_MESSAGE));
         let paused = serde_json::from_value(with("paused", json!(true))).expect("a Deployment");
-        assert_eq!(of_deployment(paused).hold, Some(PAUSED));
+        assert_eq!(from_deployment(paused).update_blocker, Some(PAUSED_MESSAGE));
     }
 }

@@ -5,30 +5,31 @@ use std::time::{Duration, Instant};
 use confman_api::digest::Digest;
 use kube::api::DynamicObject;
 
+pub use crate::compat::in_runtime_caches_applied::*;
 use crate::uid_map::UidMap;
 
 /// After this long everything is applied again, whether or not somebody else changed it.
-const AGAIN: Duration = Duration::from_mins(1);
+const REAPPLY_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Digest of what was applied, and when, by UID of the cluster. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Applied {
-    pub(crate) last: UidMap<Last>,
+pub struct AppliedCache {
+    pub(crate) by_uid: UidMap<LastApply>,
 }
 
 /// Digest and time.
-pub(crate) type Last = (Digest, Instant);
+pub(crate) type LastApply = (Digest, Instant);
 
-impl Applied {
+impl AppliedCache {
     /// Whether `objects` should be applied for the cluster `uid`.
     pub fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
-        let same = |(digest, at): &Last| *digest == digest_of(objects) && at.elapsed() < AGAIN;
-        !self.last.of(uid, same).unwrap_or(false)
+        let same = |(digest, at): &LastApply| *digest == digest_of(objects) && at.elapsed() < REAPPLY_INTERVAL;
+        !self.by_uid.get_with(uid, same).unwrap_or(false)
     }
 
     /// They are applied.
-    pub fn done(&self, uid: &str, objects: &[DynamicObject]) {
-        self.last.set(uid, (digest_of(objects), Instant::now()));
+    pub fn record(&self, uid: &str, objects: &[DynamicObject]) {
+        self.by_uid.set(uid, (digest_of(objects), Instant::now()));
     }
 }
 

@@ -20,7 +20,7 @@ pub struct ConfigSetSummary {
     #[serde(deserialize_with = "seen_metadata")]
     pub metadata: ObjectMeta,
     #[serde(default, skip_serializing)]
-    spec: Keys,
+    spec: SpecKeys,
     /// Where it stands.
     #[serde(default, skip_serializing)]
     pub status: StatusSummary,
@@ -28,7 +28,7 @@ pub struct ConfigSetSummary {
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Keys {
+struct SpecKeys {
     namespace_ref: ReferenceSummary,
     values: BTreeMap<String, IgnoredAny>,
     json_values: BTreeMap<String, IgnoredAny>,

@@ -4,49 +4,50 @@ use std::time::{Duration, Instant};
 
 use kube::{Resource, ResourceExt as _};
 
-use crate::error::{CourierError, Error};
-use crate::telemetry::metrics::Kind;
+pub use crate::compat::in_runtime_caches_reconciles::*;
+use crate::error::{Error, NodeClientError};
+use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::UidMap;
 
 /// How one object is looked after.
 #[derive(Clone, Debug)]
-pub(crate) struct Look {
-    pub(crate) kind: Kind,
+pub(crate) struct ReconcileState {
+    pub(crate) kind: ControllerKind,
     pub(crate) namespace: String,
     pub(crate) name: String,
     /// Since when it is looked at; none while it is not.
-    pub(crate) since: Option<Instant>,
-    pub(crate) last: Option<Last>,
+    pub(crate) running_since: Option<Instant>,
+    pub(crate) last: Option<LastReconcile>,
 }
 
 /// How the last look at it ended.
 #[derive(Clone, Debug)]
-pub(crate) struct Last {
-    pub(crate) at: Instant,
-    pub(crate) took: Duration,
+pub(crate) struct LastReconcile {
+    pub(crate) finished_at: Instant,
+    pub(crate) duration: Duration,
     pub(crate) error: Option<String>,
 }
 
 /// How each object is looked after. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Looks {
-    pub(crate) known: UidMap<Look>,
+pub struct ReconcileLog {
+    pub(crate) by_uid: UidMap<ReconcileState>,
 }
 
-impl Looks {
+impl ReconcileLog {
     /// Somebody begins to look at `object`.
-    pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: Kind, object: &K) {
+    pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
         let uid = object.uid().unwrap_or_default();
-        let last = self.known.of(&uid, |look| look.last.clone()).flatten();
+        let last = self.by_uid.get_with(&uid, |state| state.last.clone()).flatten();
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
-        let since = Some(Instant::now());
-        self.known.set(
+        let running_since = Some(Instant::now());
+        self.by_uid.set(
             &uid,
-            Look {
+            ReconcileState {
                 kind,
                 namespace,
                 name,
-                since,
+                running_since,
                 last,
             },
         );
@@ -54,34 +55,38 @@ impl Looks {
 
     /// That look has ended. An object that was forgotten meanwhile stays so.
     pub fn end(&self, uid: &str, error: Option<&Error>) {
-        self.known.with(|all| {
-            let look = all.get_mut(uid)?;
-            let took = look.since.take()?.elapsed();
-            let (at, error) = (Instant::now(), error.map(without_details));
-            look.last = Some(Last { at, took, error });
+        self.by_uid.with(|all| {
+            let state = all.get_mut(uid)?;
+            let duration = state.running_since.take()?.elapsed();
+            let (finished_at, error) = (Instant::now(), error.map(redact));
+            state.last = Some(LastReconcile {
+                finished_at,
+                duration,
+                error,
+            });
             Some(())
         });
     }
 }
 
 /// What failed, without a word that may repeat what is in an object, a Secret or a value.
-fn without_details(error: &Error) -> String {
-    let answer = match error {
-        Error::Kubernetes { doing: _, source } | Error::Courier(CourierError::Read(source)) => {
-            if let kube::Error::Api(answer) = source.as_ref() {
-                Some(answer.code)
+fn redact(error: &Error) -> String {
+    let response = match error {
+        Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
+            if let kube::Error::Api(response) = source.as_ref() {
+                Some(response.code)
             } else {
                 None
             }
         }
         Error::Node { doing: _, source } => source.problem().map(|problem| problem.status),
         Error::DamagedSecret { name, detail: _ } => return format!("Secret {name} is damaged"),
-        Error::Courier(CourierError::Missing(_) | CourierError::Build(_))
+        Error::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_))
         | Error::Certificate(_)
         | Error::Unsigned { .. }
         | Error::Randomness
         | Error::Incomplete(_) => return error.to_string(),
     };
-    let answer = answer.map_or_else(|| "no answer".to_owned(), |status| format!("answer {status}"));
-    format!("{error}: {answer}")
+    let response = response.map_or_else(|| "no answer".to_owned(), |status| format!("answer {status}"));
+    format!("{error}: {response}")
 }

@@ -1,7 +1,7 @@
 //! What the operator sees of a `PublishRequest` in lists and watches: names, and where it stands. Everything else is
 //! kept as text, if at all, and not parsed, so that an object nested too deeply cannot hide the others.
 
-mod whole;
+mod raw_object;
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
-use self::whole::Whole;
+use self::raw_object::RawObject;
 use crate::runtime::conditions;
 
 /// A `PublishRequest` as far as it matters before its turn.
@@ -27,12 +27,12 @@ pub struct RequestSummary {
     pub status: StatusSummary,
     /// All of it, while it is open without a review and there is room.
     #[serde(skip)]
-    whole: Option<Whole>,
+    whole: Option<RawObject>,
 }
 
 /// The parts that are parsed.
 #[derive(Deserialize)]
-struct Parts {
+struct ParsedFields {
     #[serde(deserialize_with = "seen_metadata")]
     metadata: ObjectMeta,
     #[serde(default)]
@@ -44,18 +44,18 @@ struct Parts {
 impl<'de> Deserialize<'de> for RequestSummary {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = Box::<RawValue>::deserialize(deserializer)?;
-        let Parts { metadata, spec, status } = serde_json::from_str(text.get()).map_err(D::Error::custom)?;
-        let mut seen = Self {
+        let ParsedFields { metadata, spec, status } = serde_json::from_str(text.get()).map_err(D::Error::custom)?;
+        let mut summary = Self {
             metadata,
             spec,
             status,
             whole: None,
         };
         // One with reviews is read anew at its turn: a review that was taken back a moment ago must not count.
-        if !seen.is_final() && seen.status.reviews.is_empty() {
-            seen.whole = Whole::keep(text);
+        if !summary.is_final() && summary.status.reviews.is_empty() {
+            summary.whole = RawObject::try_new(text);
         }
-        Ok(seen)
+        Ok(summary)
     }
 }
 
@@ -121,7 +121,7 @@ pub struct StepSummary {
 }
 
 /// Labels and annotations by which tools know the objects that they keep: Argo CD, Flux, Helm.
-const TRACKING: [&str; 6] = [
+const TRACKING_KEYS: [&str; 6] = [
     "app.kubernetes.io/instance",
     "argocd.argoproj.io/instance",
     "argocd.argoproj.io/tracking-id",
@@ -149,7 +149,7 @@ impl RequestSummary {
     }
 
     /// The whole object as it was seen, where it is kept and can be parsed.
-    pub fn whole(&self) -> Option<PublishRequest> {
+    pub fn full_object(&self) -> Option<PublishRequest> {
         self.whole.as_ref()?.parse()
     }
 
@@ -184,22 +184,22 @@ struct MetadataSummary {
 
 /// `managedFields` is as deep as the value, so it must not be parsed either.
 pub(super) fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
-    let seen = MetadataSummary::deserialize(deserializer)?;
+    let summary = MetadataSummary::deserialize(deserializer)?;
     // An annotation may be as large as the value; of all of them only those that track are of use.
     let tracking = |mut all: BTreeMap<String, String>| {
-        all.retain(|name, _| TRACKING.contains(&name.as_str()));
+        all.retain(|name, _| TRACKING_KEYS.contains(&name.as_str()));
         Some(all)
     };
     Ok(ObjectMeta {
-        labels: tracking(seen.labels),
-        annotations: tracking(seen.annotations),
-        name: seen.name,
-        namespace: seen.namespace,
-        uid: seen.uid,
-        resource_version: seen.resource_version,
-        generation: seen.generation,
-        creation_timestamp: seen.creation_timestamp,
-        deletion_timestamp: seen.deletion_timestamp,
+        labels: tracking(summary.labels),
+        annotations: tracking(summary.annotations),
+        name: summary.name,
+        namespace: summary.namespace,
+        uid: summary.uid,
+        resource_version: summary.resource_version,
+        generation: summary.generation,
+        creation_timestamp: summary.creation_timestamp,
+        deletion_timestamp: summary.deletion_timestamp,
         ..ObjectMeta::default()
     })
 }
@@ -210,7 +210,7 @@ mod tests {
 
     use super::*;
 
-    fn deep(levels: usize) -> String {
+    fn deeply_nested_request(levels: usize) -> String {
         let value = format!("{}1{}", r#"{"a":"#.repeat(levels), "}".repeat(levels));
         format!(
             r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"deep","namespace":"apps",
@@ -220,8 +220,8 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_nobody_can_parse_is_seen() {
-        let text = deep(9_000);
+    fn too_deeply_nested_object_is_still_summarised() {
+        let text = deeply_nested_request(9_000);
         assert!(serde_json::from_str::<PublishRequest>(&text).is_err());
         let list =
             format!(r#"{{"apiVersion":"v1","kind":"List","metadata":{{"resourceVersion":"1"}},"items":[{text}]}}"#);
@@ -234,8 +234,8 @@ mod tests {
     }
 
     #[test]
-    fn an_object_is_kept_whole_while_it_is_open_without_a_review() {
-        let seen = |state: &str, reviews: &str| {
+    fn full_object_is_cached_only_while_open_and_unreviewed() {
+        let summary = |state: &str, reviews: &str| {
             let text = format!(
                 r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"rate","uid":"u"}},
                 "spec":{{"namespaceRef":{{"name":"payments"}},"key":"rate","operation":"Put","value":7}},
@@ -243,39 +243,43 @@ mod tests {
             );
             serde_json::from_str::<RequestSummary>(&text).expect("an object")
         };
-        let whole = seen("PendingReview", "[]").whole().expect("it is kept");
+        let full = summary("PendingReview", "[]").full_object().expect("it is kept");
         assert_eq!(
-            (whole.spec.key.as_str(), whole.metadata.uid.as_deref()),
+            (full.spec.key.as_str(), full.metadata.uid.as_deref()),
             ("rate", Some("u"))
         );
-        assert!(seen("Published", "[]").whole().is_none());
+        assert!(summary("Published", "[]").full_object().is_none());
         assert!(
-            seen("PendingReview", r#"[{"reviewer":"ana","decision":"Approve"}]"#)
-                .whole()
+            summary("PendingReview", r#"[{"reviewer":"ana","decision":"Approve"}]"#)
+                .full_object()
                 .is_none()
         );
-        let deep = deep(500).replace("Published", "PendingReview");
+        let deep = deeply_nested_request(500).replace("Published", "PendingReview");
         let deep: RequestSummary = serde_json::from_str(&deep).expect("an object");
-        assert!(deep.whole().is_none(), "whoever reads it says what is wrong with it");
+        assert!(
+            deep.full_object().is_none(),
+            "whoever reads it says what is wrong with it"
+        );
     }
 
     #[test]
-    fn what_a_tool_tracks_is_known() {
-        let seen = |metadata: &str| {
+    fn tracking_labels_and_annotations_are_detected() {
+        let summary = |metadata: &str| {
             let text = format!(
                 r#"{{"metadata":{metadata},"status":{{"state":"Rejected","recorded":[{{"time":"2026-01-02T03:04:05Z"}}]}}}}"#
             );
             serde_json::from_str::<RequestSummary>(&text).expect("an object")
         };
-        let by_hand =
-            seen(r#"{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"team":"a"}}"#);
-        assert!(!by_hand.is_tracked() && !seen("{}").is_tracked());
+        let by_hand = summary(
+            r#"{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"team":"a"}}"#,
+        );
+        assert!(!by_hand.is_tracked() && !summary("{}").is_tracked());
         for tracked in [
             r#"{"annotations":{"argocd.argoproj.io/tracking-id":"apps:confman.io/PublishRequest:apps/x"}}"#,
             r#"{"labels":{"kustomize.toolkit.fluxcd.io/name":"apps"}}"#,
             r#"{"annotations":{"meta.helm.sh/release-name":"apps"}}"#,
         ] {
-            assert!(seen(tracked).is_tracked(), "{tracked}");
+            assert!(summary(tracked).is_tracked(), "{tracked}");
         }
         assert_eq!(
             by_hand.finished_at().map(jiff::Timestamp::as_second),

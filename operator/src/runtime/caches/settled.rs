@@ -6,37 +6,41 @@ use std::hash::{Hash as _, Hasher as _};
 
 use confman_api::internal::PublishRequestView;
 
+pub use crate::compat::in_runtime_caches_settled::*;
 use crate::uid_map::UidMap;
 
 /// Version of each object, by UID, and a hash of the cluster's view of it. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Settled {
-    pub(crate) known: UidMap<(String, u64)>,
+pub struct SyncedRequests {
+    pub(crate) by_uid: UidMap<(String, u64)>,
 }
 
-impl Settled {
+impl SyncedRequests {
     /// The object shows `view` at `version`, and no review in it waits for anything.
     pub fn remember(&self, uid: &str, version: String, view: &PublishRequestView) {
-        self.known.set(uid, (version, hash(view)));
+        self.by_uid.set(uid, (version, hash(view)));
     }
 
     /// Whether the object is as it was.
     pub fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
-        self.known
-            .of(uid, |(at, _)| Some(at.as_str()) == version)
+        self.by_uid
+            .get_with(uid, |(at, _)| Some(at.as_str()) == version)
             .unwrap_or(false)
     }
 
     /// Whether `version` is at least as new as the one that is known. Versions are numbers that grow; of others nobody can tell.
-    pub fn is_reached(&self, uid: &str, version: &str) -> bool {
+    pub fn is_at_least_recorded(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
-        let is_reached = |(at, _): &(String, u64)| number(at).is_some() && number(at) <= number(version);
-        self.known.of(uid, is_reached).unwrap_or(true)
+        let is_current =
+            |(recorded, _): &(String, u64)| number(recorded).is_some() && number(recorded) <= number(version);
+        self.by_uid.get_with(uid, is_current).unwrap_or(true)
     }
 
     /// Whether it shows `view`.
-    pub fn shows(&self, uid: &str, view: &PublishRequestView) -> bool {
-        self.known.of(uid, |(_, shown)| *shown == hash(view)).unwrap_or(false)
+    pub fn matches_view(&self, uid: &str, view: &PublishRequestView) -> bool {
+        self.by_uid
+            .get_with(uid, |(_, recorded)| *recorded == hash(view))
+            .unwrap_or(false)
     }
 }
 
@@ -51,11 +55,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_object_older_than_what_was_written_is_told_from_a_newer_one() {
-        let settled = Settled::default();
-        assert!(settled.is_reached("u", "7"), "nothing was written");
-        settled.known.set("u", ("99".to_owned(), 0));
-        assert!(settled.is_reached("u", "99") && settled.is_reached("u", "100"));
-        assert!(!settled.is_reached("u", "98") && !settled.is_reached("u", "opaque"));
+    fn stale_resource_version_is_detected() {
+        let synced = SyncedRequests::default();
+        assert!(synced.is_at_least_recorded("u", "7"), "nothing was written");
+        synced.by_uid.set("u", ("99".to_owned(), 0));
+        assert!(synced.is_at_least_recorded("u", "99") && synced.is_at_least_recorded("u", "100"));
+        assert!(!synced.is_at_least_recorded("u", "98") && !synced.is_at_least_recorded("u", "opaque"));
     }
 }

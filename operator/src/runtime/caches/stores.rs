@@ -6,7 +6,7 @@ use kube::runtime::reflector::{self, ObjectRef, Store};
 
 use super::config_set_summary::ConfigSetSummary;
 use super::request_summary::RequestSummary;
-use crate::names::Names;
+use crate::names::ClusterNames;
 
 /// What is there, a moment old at most while the watches work: what it lacks may just be new. Cheap to clone.
 #[derive(Clone)]
@@ -35,7 +35,7 @@ impl Default for Stores {
 
 impl Stores {
     /// Waits until every kind was listed once; false if that will never be.
-    pub async fn is_complete(&self) -> bool {
+    pub async fn wait_until_ready(&self) -> bool {
         self.clusters.wait_until_ready().await.is_ok()
             && self.namespaces.wait_until_ready().await.is_ok()
             && self.requests.wait_until_ready().await.is_ok()
@@ -43,13 +43,15 @@ impl Stores {
     }
 
     /// The cluster that `request` is for, which may be in another Kubernetes namespace; none where its config namespace has not been seen.
-    pub fn cluster_of(&self, request: &RequestSummary) -> Option<Names> {
+    pub fn cluster_of(&self, request: &RequestSummary) -> Option<ClusterNames> {
         let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
-        self.namespaces.get(&name).map(|found| Names::referred_to_by(&found))
+        self.namespaces
+            .get(&name)
+            .map(|found| ClusterNames::referred_to_by(&found))
     }
 
     /// Whether `request` is for `cluster`; also true where its config namespace has not been seen yet.
-    pub fn may_be_for(&self, request: &RequestSummary, cluster: &Names) -> bool {
+    pub fn may_target(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool {
         self.cluster_of(request).is_none_or(|found| found == *cluster)
     }
 }
@@ -62,22 +64,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_for_the_cluster_that_its_config_namespace_refers_to() {
-        let (namespaces, mut seen) = reflector::store();
+    fn request_cluster_is_resolved_through_config_namespace() {
+        let (namespaces, mut writer) = reflector::store();
         let payments = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
             "metadata": {"name": "payments", "namespace": "team"},
             "spec": {"path": "/payments", "clusterRef": {"name": "demo", "namespace": "platform"}}});
-        seen.apply_watcher_event(&Event::Apply(serde_json::from_value(payments).expect("a namespace")));
-        let known = Stores {
+        writer.apply_watcher_event(&Event::Apply(serde_json::from_value(payments).expect("a namespace")));
+        let stores = Stores {
             namespaces,
             ..Stores::default()
         };
-        let is_for = |of: &str, namespace: &str| {
-            let request =
-                json!({"metadata": {"namespace": "team", "name": "change"}, "spec": {"namespaceRef": {"name": of}}});
+        let is_for = |config_namespace: &str, namespace: &str| {
+            let request = json!({"metadata": {"namespace": "team", "name": "change"}, "spec": {"namespaceRef": {"name": config_namespace}}});
             let request = serde_json::from_value(request).expect("a request");
             let (namespace, cluster) = (namespace.to_owned(), "demo".to_owned());
-            known.may_be_for(&request, &Names { namespace, cluster })
+            stores.may_target(&request, &ClusterNames { namespace, cluster })
         };
         assert!(is_for("payments", "platform") && !is_for("payments", "team"));
         assert!(is_for("orders", "team"), "nobody knows yet");

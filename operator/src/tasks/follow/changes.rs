@@ -10,30 +10,30 @@ use crate::runtime::conditions::SCHEMA_VALID;
 
 /// Changes that came together, each place and request once.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Changes {
+pub(super) struct ChangeBatch {
     /// Where something happened, and whether others may see it through inheritance.
-    places: BTreeSet<(NamespacePath, bool)>,
+    paths: BTreeSet<(NamespacePath, bool)>,
     /// Ids of requests that have moved.
     requests: BTreeSet<String>,
     /// Keys that have another value, or none any more, with their namespaces.
     values: BTreeSet<(ConfigKey, NamespacePath)>,
     /// Namespaces with new settings, which may freeze their descendants too.
-    governed: BTreeSet<NamespacePath>,
+    settings_changed: BTreeSet<NamespacePath>,
     /// Namespaces whose settings or `final` keys have changed, or that are gone.
-    rules: BTreeSet<NamespacePath>,
+    rules_changed: BTreeSet<NamespacePath>,
     /// Whether what governs the cluster as a whole has changed: who declares what, among it.
-    everywhere: bool,
+    is_cluster_wide: bool,
 }
 
-impl Changes {
+impl ChangeBatch {
     /// One more.
     pub(super) fn add(&mut self, change: &ChangeView) {
-        self.everywhere |= change.action == AuditAction::ClusterGoverned;
+        self.is_cluster_wide |= change.action == AuditAction::ClusterGoverned;
         if matches!(
             change.action,
             AuditAction::NamespaceCreated | AuditAction::NamespaceUpdated
         ) {
-            self.governed.insert(change.namespace.clone());
+            self.settings_changed.insert(change.namespace.clone());
         }
         if matches!(
             change.action,
@@ -42,10 +42,10 @@ impl Changes {
                 | AuditAction::NamespaceDeleted
                 | AuditAction::EntryDescribed
         ) {
-            self.rules.insert(change.namespace.clone());
+            self.rules_changed.insert(change.namespace.clone());
         }
-        let is_seen_below = ChangeKind::of(change.action) != ChangeKind::Workflow;
-        self.places.insert((change.namespace.clone(), is_seen_below));
+        let is_inherited = ChangeKind::of(change.action) != ChangeKind::Workflow;
+        self.paths.insert((change.namespace.clone(), is_inherited));
         if ChangeKind::of(change.action) == ChangeKind::Values {
             let key = change.key.clone();
             self.values.extend(key.map(|key| (key, change.namespace.clone())));
@@ -56,46 +56,46 @@ impl Changes {
 
     /// True if there are none.
     pub(super) fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.paths.is_empty()
     }
 
     /// Whether the request with this UID has moved.
-    pub(super) fn moved(&self, uid: Option<&str>) -> bool {
+    pub(super) fn affects_request(&self, uid: Option<&str>) -> bool {
         uid.is_some_and(|uid| self.requests.contains(uid))
     }
 
     /// The namespaces in which `key` has another value than before: whatever else was asked for there is outdated.
     /// A change set has no `key`, and any key may be one of its own.
-    pub(super) fn changed(&self, key: &str) -> impl Iterator<Item = &NamespacePath> {
-        let of_key = self
+    pub(super) fn paths_with_changed_value(&self, key: &str) -> impl Iterator<Item = &NamespacePath> {
+        let matching = self
             .values
             .iter()
             .filter(move |(changed, _)| key.is_empty() || changed.as_str() == key);
-        of_key.map(|(_, namespace)| namespace)
+        matching.map(|(_, namespace)| namespace)
     }
 
     /// Whether `key` has another value in `path`, an ancestor or a descendant. That changes what a request for it replaces,
     /// reveals or reaches.
-    pub(super) fn alter_value(&self, key: &str, path: &str) -> bool {
-        is_related(self.changed(key), path)
+    pub(super) fn affects_value(&self, key: &str, path: &str) -> bool {
+        is_related(self.paths_with_changed_value(key), path)
     }
 
     /// Whether `path`, an ancestor or a descendant has other rules. All of them can bind a request for `path`.
-    pub(super) fn alter_rules(&self, path: &str) -> bool {
-        is_related(self.rules.iter(), path)
+    pub(super) fn affects_rules(&self, path: &str) -> bool {
+        is_related(self.rules_changed.iter(), path)
     }
 
     /// Whether `path` or one of its ancestors has new settings.
-    fn govern(&self, path: &str) -> bool {
-        let covers = |governed: &NamespacePath| {
-            NamespacePath::parse(path).is_ok_and(|path| path == *governed || path.is_below(governed))
+    fn affects_settings(&self, path: &str) -> bool {
+        let covers = |changed: &NamespacePath| {
+            NamespacePath::parse(path).is_ok_and(|path| path == *changed || path.is_below(changed))
         };
-        self.governed.iter().any(covers)
+        self.settings_changed.iter().any(covers)
     }
 
     /// Whether `object` shows something that has changed.
-    pub(super) fn concern(&self, object: &ConfigNamespace) -> bool {
-        if self.everywhere || self.govern(&object.spec.path) {
+    pub(super) fn affects_namespace(&self, object: &ConfigNamespace) -> bool {
+        if self.is_cluster_wide || self.affects_settings(&object.spec.path) {
             return true;
         }
         let Ok(path) = NamespacePath::parse(&object.spec.path) else {
@@ -106,15 +106,15 @@ impl Changes {
         let inherits = object.status.as_ref().is_some_and(|status| status.watch.is_some())
             || projections.any(|projection| projection.effective == Some(true))
             || conditions.any(|condition| condition.type_ == SCHEMA_VALID);
-        let mut places = self.places.iter();
-        places.any(|(place, is_seen_below)| *place == path || (inherits && *is_seen_below && path.is_below(place)))
+        let mut paths = self.paths.iter();
+        paths.any(|(changed, is_inherited)| *changed == path || (inherits && *is_inherited && path.is_below(changed)))
     }
 }
 
 /// Whether one of `places` is `path`, an ancestor or a descendant of it.
-fn is_related<'a>(mut places: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
+fn is_related<'a>(mut paths: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
     let path = NamespacePath::parse(path);
-    path.is_ok_and(|path| places.any(|place| *place == path || place.is_below(&path) || path.is_below(place)))
+    path.is_ok_and(|path| paths.any(|other| *other == path || other.is_below(&path) || path.is_below(other)))
 }
 
 #[cfg(test)]
@@ -138,11 +138,11 @@ mod tests {
     }
 
     #[test]
-    fn a_value_concerns_its_namespace_and_those_that_inherit_it() {
-        let mut changes = Changes::default();
+    fn value_change_affects_namespace_and_inheritors() {
+        let mut changes = ChangeBatch::default();
         assert!(changes.is_empty());
         changes.add(&change("config.published", "/teams", Some("pr-7")));
-        for (path, effective, concerned) in [
+        for (path, effective, is_affected) in [
             ("/teams", false, true),
             ("/teams/payments", true, true),
             ("/teams/payments", false, false),
@@ -150,44 +150,53 @@ mod tests {
             ("/", true, false),
         ] {
             assert_eq!(
-                changes.concern(&object(path, effective)),
-                concerned,
+                changes.affects_namespace(&object(path, effective)),
+                is_affected,
                 "{path} {effective}"
             );
         }
-        assert!(changes.changed("limit").map(NamespacePath::as_str).eq(["/teams"]));
-        assert_eq!(changes.changed("colour").count(), 0);
-        assert!(changes.moved(Some("pr-7")) && !changes.moved(Some("pr-8")) && !changes.moved(None));
+        assert!(
+            changes
+                .paths_with_changed_value("limit")
+                .map(NamespacePath::as_str)
+                .eq(["/teams"])
+        );
+        assert_eq!(changes.paths_with_changed_value("colour").count(), 0);
+        assert!(
+            changes.affects_request(Some("pr-7"))
+                && !changes.affects_request(Some("pr-8"))
+                && !changes.affects_request(None)
+        );
     }
 
     #[test]
-    fn new_settings_concern_all_descendants() {
-        let mut changes = Changes::default();
+    fn settings_change_affects_all_descendants() {
+        let mut changes = ChangeBatch::default();
         changes.add(&change("namespace.updated", "/teams", None));
-        assert!(changes.concern(&object("/teams/payments", false)) && changes.govern("/teams"));
-        assert!(!changes.govern("/teams-b") && !changes.govern("/"));
+        assert!(changes.affects_namespace(&object("/teams/payments", false)) && changes.affects_settings("/teams"));
+        assert!(!changes.affects_settings("/teams-b") && !changes.affects_settings("/"));
     }
 
     #[test]
-    fn values_and_rules_concern_requests_above_and_below_but_not_beside() {
-        let mut changes = Changes::default();
+    fn changes_affect_ancestor_and_descendant_requests_not_siblings() {
+        let mut changes = ChangeBatch::default();
         changes.add(&change("config.published", "/teams/payments", None));
-        assert!(!changes.alter_rules("/teams") && !changes.alter_value("colour", "/teams"));
+        assert!(!changes.affects_rules("/teams") && !changes.affects_value("colour", "/teams"));
         changes.add(&change("namespace.deleted", "/teams/payments", None));
-        for (path, is_concerned) in [("/", true), ("/teams/payments/eu", true), ("/teams/orders", false)] {
-            assert_eq!(changes.alter_value("limit", path), is_concerned, "{path}");
-            assert_eq!(changes.alter_rules(path), is_concerned, "{path}");
+        for (path, is_affected) in [("/", true), ("/teams/payments/eu", true), ("/teams/orders", false)] {
+            assert_eq!(changes.affects_value("limit", path), is_affected, "{path}");
+            assert_eq!(changes.affects_rules(path), is_affected, "{path}");
         }
     }
 
     #[test]
-    fn a_request_concerns_its_own_namespace_only() {
-        let mut changes = Changes::default();
+    fn request_change_affects_only_its_namespace() {
+        let mut changes = ChangeBatch::default();
         changes.add(&change("request.submitted", "/teams", None));
-        assert!(changes.concern(&object("/teams", true)));
-        assert!(!changes.concern(&object("/teams/payments", true)));
-        assert_eq!(changes.changed("limit").count(), 0);
+        assert!(changes.affects_namespace(&object("/teams", true)));
+        assert!(!changes.affects_namespace(&object("/teams/payments", true)));
+        assert_eq!(changes.paths_with_changed_value("limit").count(), 0);
         changes.add(&change("cluster.governed", "/", None));
-        assert!(changes.concern(&object("/teams/payments", false)));
+        assert!(changes.affects_namespace(&object("/teams/payments", false)));
     }
 }

@@ -11,92 +11,92 @@ use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 use tokio::time::{Instant, timeout_at};
 
-use super::changes::Changes;
-use super::triggers::Bells;
+use super::changes::ChangeBatch;
+use super::triggers::Triggers;
 use crate::error::with_causes;
-use crate::names::Names;
+use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::context::{Happened, Shared};
-use crate::runtime::reach::{self, Reach};
+use crate::runtime::connect::{self, Reachability};
+use crate::runtime::context::{EventSpec, SharedContext};
 use crate::uid_map::Forget as _;
 
 /// Changes that follow each other this closely wake once.
-const GATHER: Duration = Duration::from_millis(200);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 /// Pause after each waking, so that a storm of changes is no storm of reconciles.
-const REST: Duration = Duration::from_millis(800);
+const BATCH_COOLDOWN: Duration = Duration::from_millis(800);
 /// Events between two wakings; the numbers in status tell of the others.
-const MOST_TOLD: usize = 20;
+const MAX_EVENTS_PER_BATCH: usize = 20;
 /// A stream is opened anew after this, with the credential that is valid then.
-const LONGEST: Duration = Duration::from_mins(10);
+const MAX_STREAM_AGE: Duration = Duration::from_mins(10);
 /// Pause before a cluster is tried again that is not ready.
-const AGAIN: Duration = Duration::from_secs(5);
+const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 
 /// A cluster, as namespaces refer to it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct FollowedCluster {
+pub(super) struct WatchedCluster {
     /// Where its object is.
-    pub(super) names: Names,
+    pub(super) names: ClusterNames,
     /// Its identity: another one under this name is another cluster.
     pub(super) id: String,
 }
 
 /// Follows it for ever.
-pub(super) async fn follow(cluster: &FollowedCluster, bells: &Bells, context: &Shared) {
+pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers, context: &SharedContext) {
     let mut last_id = None;
     loop {
-        let reached = reach::cluster(context, &cluster.names).await;
-        if let Ok(Reach::Ready(courier, id)) = reached
+        let reachability = connect::to_cluster(context, &cluster.names).await;
+        if let Ok(Reachability::Ready(client, id)) = reachability
             && id == cluster.id
         {
-            let mut stream = Stream {
+            let mut stream = ChangeStream {
                 cluster,
-                watch: courier.watch(last_id.take()),
-                bells,
+                watch: client.watch(last_id.take()),
+                triggers,
                 context,
             };
-            if let Err(error) = stream.listen().await {
+            if let Err(error) = stream.process_changes().await {
                 let (cluster, error) = (&cluster.names.cluster, with_causes(&error));
                 tracing::warn!(
                     cluster,
                     error,
                     "cannot watch the cluster; its changes are seen with a delay"
                 );
-                tokio::time::sleep(AGAIN).await;
+                tokio::time::sleep(RECONNECT_DELAY).await;
             }
             last_id = stream.watch.last_id().map(str::to_owned);
         } else {
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RECONNECT_DELAY).await;
         }
     }
 }
 
-struct Stream<'a> {
-    cluster: &'a FollowedCluster,
+struct ChangeStream<'a> {
+    cluster: &'a WatchedCluster,
     watch: Watch,
-    bells: &'a Bells,
-    context: &'a Shared,
+    triggers: &'a Triggers,
+    context: &'a SharedContext,
 }
 
-impl Stream<'_> {
+impl ChangeStream<'_> {
     /// Listens until it is time for a new credential.
-    async fn listen(&mut self) -> Result<(), ClientError> {
-        let end = Instant::now() + LONGEST;
-        let (mut changes, mut due, mut told) = (Changes::default(), end, 0);
+    async fn process_changes(&mut self) -> Result<(), ClientError> {
+        let end = Instant::now() + MAX_STREAM_AGE;
+        let (mut changes, mut flush_at, mut event_count) = (ChangeBatch::default(), end, 0);
         loop {
             // Looked at first: a stream that never pauses must not keep anybody asleep.
-            if !changes.is_empty() && due <= Instant::now() {
-                self.ring(&std::mem::take(&mut changes));
-                (due, told) = (end, 0);
-                tokio::time::sleep(REST).await;
+            if !changes.is_empty() && flush_at <= Instant::now() {
+                self.trigger_affected(&std::mem::take(&mut changes));
+                (flush_at, event_count) = (end, 0);
+                tokio::time::sleep(BATCH_COOLDOWN).await;
             }
-            match timeout_at(due, self.watch.next()).await {
+            match timeout_at(flush_at, self.watch.next()).await {
                 Ok(Ok(WatchEvent::Change(_, change))) => {
                     if changes.is_empty() {
-                        due = Instant::now() + GATHER;
+                        flush_at = Instant::now() + DEBOUNCE_DELAY;
                     }
                     changes.add(&change);
-                    if told < MOST_TOLD {
-                        told += usize::from(self.tell(&change).await);
+                    if event_count < MAX_EVENTS_PER_BATCH {
+                        event_count += usize::from(self.publish_change_event(&change).await);
                     }
                 }
                 Ok(Ok(WatchEvent::Ready(_) | WatchEvent::Reset(_))) => self.trigger_all(),
@@ -109,88 +109,94 @@ impl Stream<'_> {
 
     /// Reconciles every object that a change from before the stream opened may have affected.
     fn trigger_all(&self) {
-        let known = &self.context.known;
-        let namespaces = known.namespaces.state_filter(|object| self.is_in_cluster(object));
-        self.bells.for_namespaces(&namespaces);
-        self.ring_sets(&namespaces);
+        let stores = &self.context.known;
+        let namespaces = stores.namespaces.state_filter(|object| self.is_in_cluster(object));
+        self.triggers.trigger_namespaces(&namespaces);
+        self.trigger_config_sets(&namespaces);
         let now = jiff::Timestamp::now();
         let can_change = |request: &RequestSummary| {
-            (!request.is_final() || request.is_undoable(now)) && self.is_for(request, |_| true)
+            (!request.is_final() || request.is_undoable(now)) && self.request_matches(request, |_| true)
         };
-        for request in known.requests.state_filter(can_change) {
+        for request in stores.requests.state_filter(can_change) {
             let reference = ObjectRef::from_obj(request.as_ref());
-            let _ = self.bells.requests.unbounded_send(reference);
+            let _ = self.triggers.requests.unbounded_send(reference);
         }
     }
 
     /// Has the `ConfigSet`s of `namespaces` compared with the live values.
-    fn ring_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
+    fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
         for set in self.context.known.sets.state() {
             let mut namespaces = namespaces.iter();
             if namespaces.any(|object| set.is_for(object.metadata.namespace.as_ref(), &object.name_any())) {
-                let _ = self.bells.sets.unbounded_send(ObjectRef::from_obj(set.as_ref()));
+                let _ = self.triggers.sets.unbounded_send(ObjectRef::from_obj(set.as_ref()));
             }
         }
     }
 
-    fn ring(&self, changes: &Changes) {
+    fn trigger_affected(&self, changes: &ChangeBatch) {
         let has_new_values = |object: &ConfigNamespace| {
-            self.is_in_cluster(object) && changes.changed("").any(|path| path.as_str() == object.spec.path)
+            self.is_in_cluster(object)
+                && changes
+                    .paths_with_changed_value("")
+                    .any(|path| path.as_str() == object.spec.path)
         };
-        self.ring_sets(&self.context.known.namespaces.state_filter(has_new_values));
-        let concerned = |object: &ConfigNamespace| self.is_in_cluster(object) && changes.concern(object);
-        self.bells
-            .for_namespaces(&self.context.known.namespaces.state_filter(concerned));
+        self.trigger_config_sets(&self.context.known.namespaces.state_filter(has_new_values));
+        let is_affected = |object: &ConfigNamespace| self.is_in_cluster(object) && changes.affects_namespace(object);
+        self.triggers
+            .trigger_namespaces(&self.context.known.namespaces.state_filter(is_affected));
         // Those for a key that has another value now are outdated: whoever is asked to review them must read so.
-        let concerned = |seen: &RequestSummary| {
-            let has_moved = changes.moved(seen.metadata.uid.as_deref());
-            if seen.is_final() {
+        let is_affected = |request: &RequestSummary| {
+            let has_changed = changes.affects_request(request.metadata.uid.as_deref());
+            if request.is_final() {
                 // A new workflow.maxUndoWindow moves the end of its undo window.
-                return seen.undo_until().is_some()
-                    && (has_moved || self.is_for(seen, |path| changes.alter_rules(path)));
+                return request.undo_until().is_some()
+                    && (has_changed || self.request_matches(request, |path| changes.affects_rules(path)));
             }
-            has_moved
-                || self.is_for(seen, |path| {
-                    changes.alter_rules(path) || changes.alter_value(&seen.spec.key, path)
+            has_changed
+                || self.request_matches(request, |path| {
+                    changes.affects_rules(path) || changes.affects_value(&request.spec.key, path)
                 })
         };
-        for seen in self.context.known.requests.state_filter(concerned) {
-            if self.is_for(&seen, |path| changes.alter_rules(path)) {
+        for request in self.context.known.requests.state_filter(is_affected) {
+            if self.request_matches(&request, |path| changes.affects_rules(path)) {
                 // A review that was refused under the old rules may count now.
-                self.context.answers.known.forget(&seen.uid().unwrap_or_default());
+                self.context.answers.by_uid.forget(&request.uid().unwrap_or_default());
             }
-            let _ = self.bells.requests.unbounded_send(ObjectRef::from_obj(seen.as_ref()));
+            let _ = self
+                .triggers
+                .requests
+                .unbounded_send(ObjectRef::from_obj(request.as_ref()));
         }
     }
 
     /// Whether a request is for a namespace of this cluster whose path `matches`.
-    fn is_for(&self, seen: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
-        let name = ObjectRef::new(&seen.spec.namespace_ref.name).within(&seen.namespace().unwrap_or_default());
+    fn request_matches(&self, request: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
+        let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
         let object = self.context.known.namespaces.get(&name);
         object.is_some_and(|object| self.is_in_cluster(&object) && matches(&object.spec.path))
     }
 
     fn is_in_cluster(&self, object: &ConfigNamespace) -> bool {
-        Names::referred_to_by(object) == self.cluster.names
+        ClusterNames::referred_to_by(object) == self.cluster.names
     }
 
     /// Tells on the namespace what people do over HTTP: there is no object that would show it. True if it did.
-    async fn tell(&self, change: &ChangeView) -> bool {
-        let Some(happened) = happened(change) else {
+    async fn publish_change_event(&self, change: &ChangeView) -> bool {
+        let Some(event) = event_for_change(change) else {
             return false;
         };
-        let is_shown =
+        let is_target =
             |object: &ConfigNamespace| self.is_in_cluster(object) && object.spec.path == change.namespace.as_str();
-        let namespace = self.context.known.namespaces.find(is_shown);
+        let namespace = self.context.known.namespaces.find(is_target);
         if let Some(namespace) = &namespace {
-            self.context.tell(namespace.as_ref(), happened).await;
+            self.context.publish_event(namespace.as_ref(), event).await;
         }
         namespace.is_some()
     }
 }
 
 /// What an Event says of `change`; none for what an object shows, or nobody asked for.
-fn happened(change: &ChangeView) -> Option<Happened> {
+fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     let actor = change.actor.as_ref()?;
     let (reason, verb) = match change.action {
         AuditAction::RequestSubmitted => ("RequestSubmitted", "asked for"),
@@ -219,7 +225,7 @@ fn happened(change: &ChangeView) -> Option<Happened> {
         | AuditAction::RotationDue => return None,
     };
     let by = match &change.request {
-        Some(request) if is_made_by_nodes(&request.id) => format!(" (publish request {})", request.id),
+        Some(request) if is_http_request(&request.id) => format!(" (publish request {})", request.id),
         Some(_) => return None,
         None => String::new(),
     };
@@ -227,7 +233,7 @@ fn happened(change: &ChangeView) -> Option<Happened> {
         Some(key) => format!("a change of {key}"),
         None => "a change of governance".to_owned(),
     };
-    Some(Happened {
+    Some(EventSpec {
         is_warning: change.action == AuditAction::ConfigUnreviewed,
         reason: reason.to_owned(),
         action: format!("{verb} {what}{by} as {actor}"),
@@ -236,7 +242,7 @@ fn happened(change: &ChangeView) -> Option<Happened> {
 }
 
 /// Requests without an object are named by the nodes; the others by the UID of their object.
-fn is_made_by_nodes(id: &RequestId) -> bool {
+fn is_http_request(id: &RequestId) -> bool {
     id.as_str().starts_with("pr-")
 }
 
@@ -247,15 +253,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_no_object_shows_is_told_with_its_actor() {
+    fn only_http_changes_produce_events_naming_actor() {
         let note = |action: &str, request: Option<&str>| {
             let request = request.map(|id| json!({"id": id, "state": "PendingReview"}));
             let change = json!({"action": action, "namespace": "/apps", "key": "colour", "request": request,
                 "time": "2026-01-01T00:00:00.000Z", "actor": "user:ada"});
-            happened(&serde_json::from_value(change).expect("a change")).map(|happened| happened.note)
+            event_for_change(&serde_json::from_value(change).expect("a change")).map(|event| event.note)
         };
-        let asked = "user:ada asked for a change of colour (publish request pr-7)";
-        assert_eq!(note("request.submitted", Some("pr-7")).as_deref(), Some(asked));
+        let submitted = "user:ada asked for a change of colour (publish request pr-7)";
+        assert_eq!(note("request.submitted", Some("pr-7")).as_deref(), Some(submitted));
         assert_eq!(
             note("request.submitted", Some("0b1f6c1e-5a55-4f0c-9a3e-2d8f1c7d9b10")),
             None

@@ -9,7 +9,7 @@ use crate::runtime::caches::request_summary::RequestSummary;
 
 /// Where to ring for an object that is to be looked at.
 #[derive(Clone)]
-pub struct Bells {
+pub struct Triggers {
     /// For namespaces.
     pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,
     /// For requests.
@@ -20,9 +20,9 @@ pub struct Bells {
     pub rollouts: UnboundedSender<ObjectRef<ConfigNamespace>>,
 }
 
-impl Bells {
+impl Triggers {
     /// Rings for `objects`. A controller that is gone needs no waking.
-    pub(crate) fn for_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
+    pub(crate) fn trigger_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
         for object in objects {
             for controller in [&self.namespaces, &self.rollouts] {
                 let _ = controller.unbounded_send(ObjectRef::from_obj(object.as_ref()));

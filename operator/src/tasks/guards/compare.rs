@@ -4,45 +4,49 @@ use serde_json::{Map, Value};
 
 /// Members that are not of the object's content: who it is, and where the webhook is, which admission and the installation
 /// choose. Whoever answers elsewhere cannot sign, and the policies check what they write.
-const ASIDE: [&str; 5] = ["apiVersion", "kind", "metadata", "status", "clientConfig"];
+const IGNORED_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "status", "clientConfig"];
 /// What the API server writes where nothing is said.
 const DEFAULTS: [(&str, &str); 2] = [("matchPolicy", "Equivalent"), ("scope", "*")];
 
 /// The first place where the two differ, such as `spec.validations[2].expression`.
-pub(super) fn difference(installed: &Value, found: &Value) -> Option<String> {
-    let place = differing(installed, found)?;
-    Some(place.trim_start_matches('.').to_owned())
+pub(super) fn first_difference(installed: &Value, found: &Value) -> Option<String> {
+    let path = difference_path(installed, found)?;
+    Some(path.trim_start_matches('.').to_owned())
 }
 
-fn differing(installed: &Value, found: &Value) -> Option<String> {
+fn difference_path(installed: &Value, found: &Value) -> Option<String> {
     match (installed, found) {
         (Value::Object(installed), Value::Object(found)) => {
-            let mut names: Vec<_> = said(installed).chain(said(found)).collect();
+            let mut names: Vec<_> = significant_fields(installed).chain(significant_fields(found)).collect();
             names.sort_unstable();
             names.dedup();
             names.into_iter().find_map(|name| {
                 let [installed, found] = [installed, found].map(|object| object.get(name).unwrap_or(&Value::Null));
-                let place = differing(installed, found)?;
-                Some(format!(".{name}{place}"))
+                let path = difference_path(installed, found)?;
+                Some(format!(".{name}{path}"))
             })
         }
         (Value::Array(installed), Value::Array(found)) if installed.len() == found.len() => {
             let mut pairs = installed.iter().zip(found).enumerate();
-            pairs.find_map(|(index, (installed, found))| Some(format!("[{index}]{}", differing(installed, found)?)))
+            pairs.find_map(|(index, (installed, found))| {
+                Some(format!("[{index}]{}", difference_path(installed, found)?))
+            })
         }
         (installed, found) => (installed != found).then(String::new),
     }
 }
 
 /// Names of the members that say something.
-fn said(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
+fn significant_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     let is_default = |name: &str, value: &Value| {
-        let is_usual = DEFAULTS.iter().any(|(of, usual)| *of == name && value == usual);
-        is_usual || is_empty(value)
+        let is_server_default = DEFAULTS
+            .iter()
+            .any(|(field, default_value)| *field == name && value == default_value);
+        is_server_default || is_empty(value)
     };
     object
         .iter()
-        .filter(move |(name, value)| !ASIDE.contains(&name.as_str()) && !is_default(name, value))
+        .filter(move |(name, value)| !IGNORED_FIELDS.contains(&name.as_str()) && !is_default(name, value))
         .map(|(name, _)| name.as_str())
 }
 
@@ -62,20 +66,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_are_no_difference_and_everything_else_is() {
+    fn defaults_are_ignored_and_other_changes_detected() {
         let installed = json!({"kind": "P", "metadata": {"name": "a"}, "spec": {"failurePolicy": "Fail",
             "matchConstraints": {"resourceRules": [{"resources": ["x"]}]}, "validations": [{"expression": "1"}]}});
         let mut stored = installed.clone();
         stored["metadata"]["uid"] = json!("u");
         stored["spec"]["matchConstraints"]["matchPolicy"] = json!("Equivalent");
         stored["spec"]["matchConstraints"]["objectSelector"] = json!({});
-        assert_eq!(difference(&installed, &stored), None);
+        assert_eq!(first_difference(&installed, &stored), None);
         let changed = |change: fn(&mut Value)| {
             let mut found = stored.clone();
             change(&mut found["spec"]);
-            difference(&installed, &found)
+            first_difference(&installed, &found)
         };
-        for (change, place) in [
+        for (change, path) in [
             (
                 (|spec| spec["failurePolicy"] = json!("Ignore")) as fn(&mut Value),
                 "spec.failurePolicy",
@@ -98,7 +102,7 @@ mod tests {
                 "spec.matchConstraints.matchPolicy",
             ),
         ] {
-            assert_eq!(changed(change).as_deref(), Some(place));
+            assert_eq!(changed(change).as_deref(), Some(path));
         }
     }
 }

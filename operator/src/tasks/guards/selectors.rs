@@ -34,7 +34,7 @@ pub(super) fn take_excluded_namespaces(configuration: &mut Value) -> BTreeSet<St
 mod tests {
     use serde_json::json;
 
-    use super::super::compare::difference;
+    use super::super::compare::first_difference;
     use super::*;
 
     #[test]
@@ -43,7 +43,7 @@ mod tests {
         let compared = |selector: Value| {
             let mut found = json!({"webhooks": [{"name": "a", "namespaceSelector": selector}]});
             let excluded = take_excluded_namespaces(&mut found);
-            difference(&installed, &found).map_or(Ok(Vec::from_iter(excluded)), Err)
+            first_difference(&installed, &found).map_or(Ok(Vec::from_iter(excluded)), Err)
         };
         let requirement = |key, operator| json!({"key": key, "operator": operator, "values": ["kube-system"]});
         let autopilot = requirement(NAME_LABEL, "NotIn");

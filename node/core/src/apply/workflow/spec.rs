@@ -7,7 +7,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{KeyChangeRef, Operation, RequestSpec};
 
-/// Refuses a spec whose fields do not go with its operations, or that breaks a limit. No value may exceed `most_bytes`.
+/// Refuses a spec whose fields do not go with its operations, or that breaks a limit. No value may exceed `max_bytes`.
 pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rejection> {
     let (given, limit) = (spec.keys().count(), RequestSpec::MAX_KEYS);
     if given > limit {

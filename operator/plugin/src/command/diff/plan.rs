@@ -12,7 +12,7 @@ use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::value::ValueType;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
-use confman_translate::config_set::{self, Written};
+use confman_translate::config_set::{self, WriteEffect};
 use confman_translate::{self as translate, changes, inheritance};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -127,10 +127,12 @@ async fn requested(
     }
     let stored = stored::<ConfigSet>(connection, &planned.name).await?;
     Ok(typed::<ConfigSet>(object).and_then(|set| {
-        let written = config_set::written(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
+        let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
-            Written::Edit(spec) => {
-                let keys = stored.as_ref().map(|stored| config_set::overwritten(stored, &set.spec));
+            WriteEffect::Edit(spec) => {
+                let keys = stored
+                    .as_ref()
+                    .map(|stored| config_set::overwritten_keys(stored, &set.spec));
                 let keys = keys
                     .filter(|keys| !keys.is_empty())
                     .map(|keys| code_span(&keys.join(", ")));
@@ -145,11 +147,12 @@ async fn requested(
                 );
                 Some(*spec)
             }
-            Written::Empty => None,
-            Written::Unchanged => {
+            WriteEffect::Empty => None,
+            WriteEffect::Unchanged => {
                 let note = "The cluster has these values in its spec already, so applying it creates no request.";
                 planned.notes.push(note.to_owned());
-                Some(config_set::pending(stored.as_ref(), &set.spec, now)).filter(|spec| !spec.changes.is_empty())
+                Some(config_set::implied_request_spec(stored.as_ref(), &set.spec, now))
+                    .filter(|spec| !spec.changes.is_empty())
             }
         };
         spec.as_ref().map(translated).transpose()
@@ -166,8 +169,13 @@ async fn dry_run(
     let Some(namespace) = stored::<ConfigNamespace>(connection, name).await? else {
         let mut objects = objects.iter();
         if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
-            let added =
-                |change: KeyChange| format!(" /{}\n{}", change.key, changes::whole(None, change.value.as_ref()));
+            let added = |change: KeyChange| {
+                format!(
+                    " /{}\n{}",
+                    change.key,
+                    changes::render_between(None, change.value.as_ref())
+                )
+            };
             planned.diff = spec.changes().map(added).collect();
             planned
                 .notes
@@ -250,7 +258,7 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
         planned.notes.clear();
         return;
     }
-    let terms = translate::terms::describe(translate::terms::of_view(&request));
+    let terms = translate::terms::describe(translate::terms::from_view(&request));
     planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
     let review = request.review.as_ref();
     let held = review.and_then(|review| review.waiting.as_ref());
@@ -258,11 +266,11 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
     planned
         .notes
         .extend(frozen.map(|held| format!("Waiting: {}", code_span(&held.message))));
-    planned.effective = inheritance::lines(&request);
+    planned.effective = inheritance::effective_lines(&request);
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
     let diff = review.and_then(|review| review.diff.as_ref());
     let heading = request.key.map(|key| format!(" /{key}\n")).unwrap_or_default();
-    planned.diff = heading + &diff.map(changes::all).unwrap_or_default();
+    planned.diff = heading + &diff.map(changes::render_full).unwrap_or_default();
     if diff.is_some_and(|diff| diff.truncated) {
         planned
             .notes

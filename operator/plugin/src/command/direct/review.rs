@@ -148,7 +148,7 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
         ("Requested by", request.requested_by.to_string()),
         ("Contributors", joined(others)),
         ("Reason", request.reason.clone().unwrap_or_default()),
-        ("Terms", terms::describe(terms::of_view(request)).unwrap_or_default()),
+        ("Terms", terms::describe(terms::from_view(request)).unwrap_or_default()),
         ("Approvals", approvals(request, "")),
         (
             "Also changes",
@@ -157,11 +157,11 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
         ("Digest", request.digest.to_string()),
     ]);
     let diff = review.and_then(|review| review.diff.as_ref());
-    let diff = diff.map(changes::all).unwrap_or_default();
+    let diff = diff.map(changes::render_full).unwrap_or_default();
     let diff = if decision == Some(Decision::Undo) {
         diff_lines(&undo_text(&diff))
     } else {
-        diff_lines(&diff) + &effective_text(&inheritance::lines(request))
+        diff_lines(&diff) + &effective_text(&inheritance::effective_lines(request))
     };
     format!(
         "{head}\n{diff}{}",
@@ -176,7 +176,7 @@ fn held(request: &PublishRequestView) -> Option<&str> {
 
 fn undone(request: &PublishRequestView) -> Option<String> {
     let undone = request.undone.as_ref()?;
-    Some(terms::undone(&undone.by, &undone.at, undone.comment.as_deref()))
+    Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
 /// `0 of 1; user:bob can approve`, with `unit` after the count.
@@ -275,7 +275,7 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
         }
     } else if decision != Decision::Withdraw {
         if decision != Decision::Undo {
-            tell_effective(&inheritance::lines(&request));
+            tell_effective(&inheritance::effective_lines(&request));
         }
         warnings::tell_all(&warnings::of_answer(&request.warnings));
     }

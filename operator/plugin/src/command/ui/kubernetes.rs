@@ -8,7 +8,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, GovernanceChange, PublishRequestView, RollbackBody};
 use confman_api::target;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
-use confman_translate::config_set::desired;
+use confman_translate::config_set::desired_values;
 use http::{Method, Request, StatusCode, Uri};
 use kube::ResourceExt as _;
 use serde::de::DeserializeOwned;
@@ -244,7 +244,7 @@ pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, P
             .await;
         let sets = sets.map_err(of_failure)?;
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == claim.name) {
-            let keys: Vec<_> = desired(&set.spec).unwrap_or_default().into_keys().collect();
+            let keys: Vec<_> = desired_values(&set.spec).unwrap_or_default().into_keys().collect();
             items
                 .push(json!({"kubernetesNamespace": claim.kubernetes_namespace, "name": set.name_any(), "keys": keys}));
         }

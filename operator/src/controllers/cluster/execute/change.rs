@@ -12,53 +12,61 @@ use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use crate::controllers::cluster::members::Members;
-use crate::controllers::cluster::model::{Act, Done, Observed};
+use crate::controllers::cluster::members::Membership;
+use crate::controllers::cluster::model::{ExecutionResult, Observed, Operation};
 use crate::error::{Error, with_causes};
-use crate::names::{FIELD_MANAGER, Names};
-use crate::runtime::context::{Context, Happened};
+use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::runtime::context::{Context, EventSpec};
 
 /// What Kubernetes says of a claim whose storage class expands no volumes.
-const NO_EXPANSION: &str = "must support resize";
+const NO_EXPANSION_ERROR: &str = "must support resize";
 
 /// Does it. What a node refuses is tried again with the next look, and said until then.
-pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, done: &mut Done) -> Result<(), Error> {
-    let courier = context.couriers.get(&observed.cluster).await?;
-    let names = Names::of(&observed.cluster);
-    let (pods, claims) = (context.api::<Pod>(&names.namespace), context.api(&names.namespace));
-    let happened = match act {
-        Act::AddMember { pod, address } => {
+pub(crate) async fn execute(
+    operation: &Operation,
+    observed: &Observed,
+    context: &Context,
+    result: &mut ExecutionResult,
+) -> Result<(), Error> {
+    let client = context.couriers.get(&observed.cluster).await?;
+    let names = ClusterNames::for_cluster(&observed.cluster);
+    let (pods, claims) = (
+        context.namespaced_api::<Pod>(&names.namespace),
+        context.namespaced_api(&names.namespace),
+    );
+    let event = match operation {
+        Operation::AddMember { pod, address } => {
             let body = MembershipBody {
                 add: Some(address.clone()),
                 remove: None,
             };
-            let joined = accepted(courier.change_membership(&body).await, done);
+            let joined = ok_or_record_error(client.change_membership(&body).await, result);
             joined.map(|_| ("MemberJoins", pod, "joins, and votes once it has caught up"))
         }
-        Act::RemoveMember { pod, node_id } => {
+        Operation::RemoveMember { pod, node_id } => {
             let body = MembershipBody {
                 add: None,
                 remove: Some(node_id.clone()),
             };
-            let left = accepted(courier.change_membership(&body).await, done);
+            let left = ok_or_record_error(client.change_membership(&body).await, result);
             left.map(|_| ("MemberLeft", pod, "is no longer a member"))
         }
-        Act::MoveLeader { pod } => {
-            let led = accepted(courier.transfer_leader(&TransferBody::default()).await, done);
-            led.map(|_| ("LeaderMoved", pod, "has transferred leadership"))
+        Operation::TransferLeadership { pod } => {
+            let transferred = ok_or_record_error(client.transfer_leader(&TransferBody::default()).await, result);
+            transferred.map(|_| ("LeaderMoved", pod, "has transferred leadership"))
         }
-        Act::ReplacePod { pod, uid } => {
+        Operation::ReplacePod { pod, uid } => {
             delete(&pods, pod, Some(uid)).await?;
             Some(("PodReplaced", pod, "is replaced to apply the current settings"))
         }
-        Act::RenewVolume {
+        Operation::RenewVolume {
             pod,
             uid,
             claim,
-            stranger,
+            removed_node_id,
         } => {
-            if let Some(stranger) = stranger
-                && !is_stranger(stranger, observed, &courier).await
+            if let Some(removed_node_id) = removed_node_id
+                && !is_confirmed_non_member(removed_node_id, observed, &client).await
             {
                 return Ok(());
             }
@@ -71,41 +79,43 @@ pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, d
                 "gets an empty volume: it had none, or that of a removed member",
             ))
         }
-        Act::GrowVolume { claim, size } => {
-            if let Some(said) = grow(&claims, claim, size).await? {
-                done.stuck = Some(("VolumesCannotGrow", cannot_grow(claim, &said, observed)));
+        Operation::GrowVolume { claim, size } => {
+            if let Some(error) = expand_claim(&claims, claim, size).await? {
+                result.stalled = Some(("VolumesCannotGrow", expansion_denied_message(claim, &error, observed)));
             }
             None
         }
-        Act::RemakeStatefulSet => {
-            let api = context.api::<StatefulSet>(&names.namespace);
-            gone(api.delete(&names.cluster, &DeleteParams::orphan()).await.map(drop))?;
+        Operation::RecreateStatefulSet => {
+            let api = context.namespaced_api::<StatefulSet>(&names.namespace);
+            ignore_already_deleted(api.delete(&names.cluster, &DeleteParams::orphan()).await.map(drop))?;
             None
         }
     };
-    done.happened.extend(happened.map(|(reason, pod, what)| Happened {
+    result.events.extend(event.map(|(reason, pod, note)| EventSpec {
         is_warning: false,
         reason: reason.to_owned(),
         action: format!("{reason} {pod}"),
-        note: format!("{pod} {what}"),
+        note: format!("{pod} {note}"),
     }));
     Ok(())
 }
 
-fn accepted<T>(answer: Result<T, ClientError>, done: &mut Done) -> Option<T> {
-    answer.map_err(|error| done.refused = Some(with_causes(&error))).ok()
+fn ok_or_record_error<T>(response: Result<T, ClientError>, result: &mut ExecutionResult) -> Option<T> {
+    response
+        .map_err(|error| result.node_error = Some(with_causes(&error)))
+        .ok()
 }
 
 /// Whether the leader does not know `node_id` now: it and the node were asked at once, and it may have joined in between.
-async fn is_stranger(node_id: &str, observed: &Observed, courier: &OperatorClient) -> bool {
-    let leader = Members::of(observed).and_then(|members| members.leader_url());
-    let Some(Ok(leader)) = leader.map(|url| courier.for_endpoint(url)) else {
+async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &OperatorClient) -> bool {
+    let leader = Membership::from_observed(observed).and_then(|members| members.leader_url());
+    let Some(Ok(leader)) = leader.map(|url| client.for_endpoint(url)) else {
         return false;
     };
-    let is_known = |status: &confman_api::internal::NodeStatus| {
+    let may_be_member = |status: &confman_api::internal::NodeStatus| {
         status.role != MemberRole::Leader || status.members.iter().any(|member| member.node_id == node_id)
     };
-    leader.status().await.is_ok_and(|status| !is_known(&status))
+    leader.status().await.is_ok_and(|status| !may_be_member(&status))
 }
 
 /// Deletes the object `name`, if it still is the one with this UID.
@@ -122,29 +132,29 @@ async fn delete<K: Clone + DeserializeOwned + Debug>(
         preconditions,
         ..DeleteParams::default()
     };
-    gone(api.delete(name, &params).await.map(drop))
+    ignore_already_deleted(api.delete(name, &params).await.map(drop))
 }
 
 /// Asks for a larger volume; what Kubernetes says if it refuses.
-async fn grow(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Result<Option<String>, Error> {
+async fn expand_claim(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Result<Option<String>, Error> {
     let patch = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
     let params = PatchParams::apply(FIELD_MANAGER);
     match api.patch(claim, &params, &patch).await {
         Ok(_) => Ok(None),
-        Err(kube::Error::Api(answer)) if matches!(answer.code, 403 | 422) => Ok(Some(answer.message)),
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 422) => Ok(Some(status.message)),
         Err(error) => Err(Error::kubernetes("expand a volume")(error)),
     }
 }
 
 /// Why a volume does not grow, and what to do. Only a new volume helps where the storage class expands none; a quota or a missing
 /// right is in its way too.
-fn cannot_grow(claim: &str, said: &str, observed: &Observed) -> String {
-    if !said.contains(NO_EXPANSION) {
-        return format!("spec.storage.size: Kubernetes refuses to expand the volume; retrying: {said}");
+fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> String {
+    if !denial.contains(NO_EXPANSION_ERROR) {
+        return format!("spec.storage.size: Kubernetes refuses to expand the volume; retrying: {denial}");
     }
-    let Names { namespace, .. } = Names::of(&observed.cluster);
+    let ClusterNames { namespace, .. } = ClusterNames::for_cluster(&observed.cluster);
     let pod = claim.strip_prefix("data-").unwrap_or(claim);
-    let instead = if Members::of(observed).is_some_and(|members| members.can_lose_one()) {
+    let alternative = if Membership::from_observed(observed).is_some_and(|members| members.can_lose_one_volume()) {
         format!(
             "replace them one at a time, this one now: kubectl -n {namespace} delete pvc {claim} --wait=false && kubectl -n {namespace} \
              delete pod {pod}. The node comes back with a new volume and copies everything; then this message names the next one"
@@ -161,15 +171,15 @@ fn cannot_grow(claim: &str, said: &str, observed: &Observed) -> String {
         )
     };
     format!(
-        "spec.storage.size: {said}. Let the storage class expand volumes (allowVolumeExpansion: true), or {instead}"
+        "spec.storage.size: {denial}. Let the storage class expand volumes (allowVolumeExpansion: true), or {alternative}"
     )
 }
 
 /// Not there, or another one by now: what was to be deleted is gone.
-pub(crate) fn gone(deleted: kube::Result<()>) -> Result<(), Error> {
+pub(crate) fn ignore_already_deleted(deleted: kube::Result<()>) -> Result<(), Error> {
     match deleted {
         Ok(()) => Ok(()),
-        Err(kube::Error::Api(answer)) if matches!(answer.code, 404 | 409) => Ok(()),
+        Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(()),
         Err(error) => Err(Error::kubernetes("delete an object of the cluster")(error)),
     }
 }
@@ -177,26 +187,26 @@ pub(crate) fn gone(deleted: kube::Result<()>) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::cluster::plan::change::tests::{cluster, with};
+    use crate::controllers::cluster::plan::change::tests::{modified, running_cluster};
 
     #[test]
-    fn a_volume_is_given_up_only_where_others_have_its_data_and_a_new_one_helps() {
+    fn volume_replacement_is_advised_only_when_safe_and_useful() {
         let no_expansion = "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize";
         let quota = "exceeded quota: disks, requested: requests.storage=10Gi";
-        for (members, wanted, said, is_given_up) in [
+        for (members, desired, denial, advises_delete) in [
             (3, 3, no_expansion, true),
             (1, 1, no_expansion, false),
             (1, 3, no_expansion, false),
             (3, 1, no_expansion, false),
             (3, 3, quota, false),
         ] {
-            let message = cannot_grow("data-demo-0", said, &cluster(members, wanted));
+            let message = expansion_denied_message("data-demo-0", denial, &running_cluster(members, desired));
             let deletes = message.contains("kubectl -n apps delete pvc data-demo-0");
-            assert_eq!(deletes, is_given_up, "{members} of {wanted}: {message}");
-            assert!(message.contains(said), "{message}");
+            assert_eq!(deletes, advises_delete, "{members} of {desired}: {message}");
+            assert!(message.contains(denial), "{message}");
         }
-        let one_is_away = with(cluster(3, 3), |observed| observed.answers[1] = None);
-        let message = cannot_grow("data-demo-0", no_expansion, &one_is_away);
+        let one_unreachable = modified(running_cluster(3, 3), |observed| observed.node_statuses[1] = None);
+        let message = expansion_denied_message("data-demo-0", no_expansion, &one_unreachable);
         assert!(message.contains("wait until all members vote"), "{message}");
     }
 }

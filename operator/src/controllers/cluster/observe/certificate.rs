@@ -6,12 +6,12 @@ use k8s_openapi::api::core::v1::{Pod, PodSpec, Secret};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 
-use crate::controllers::cluster::model::Shown;
-use crate::controllers::cluster::resources::secrets::HOSTS;
-use crate::controllers::cluster::resources::tls::{self, CERT_MANAGER, CERTIFICATE_KIND, secret_name};
+use crate::controllers::cluster::model::ServingCertificate;
+use crate::controllers::cluster::resources::secrets::HOSTS_ANNOTATION;
+use crate::controllers::cluster::resources::tls::{self, CERT_MANAGER_API_VERSION, CERTIFICATE_KIND, secret_name};
 use crate::error::Error;
-use crate::names::{Names, has_recorded_id};
-use crate::node_client::courier::{CA, CERTIFICATE, KEY};
+use crate::names::{ClusterNames, has_recorded_id};
+use crate::node_client::clients::{CA_ENTRY, CERTIFICATE_ENTRY, KEY_ENTRY};
 use crate::runtime::context::Context;
 
 /// The certificate in effect, and the settings that are deferred. While the certificate of a new `spec.tls` is missing, `cluster` gets
@@ -21,35 +21,39 @@ pub(super) async fn observe(
     set: Option<&StatefulSet>,
     (authority, nodes): (Option<&Secret>, Option<&Secret>),
     context: &Context,
-) -> Result<(Shown, Option<(Tls, Shown)>), Error> {
-    let names = Names::of(cluster);
-    let wanted = serving_certificate(cluster.spec.tls.as_ref(), &names, authority, context).await?;
+) -> Result<(ServingCertificate, Option<(Tls, ServingCertificate)>), Error> {
+    let names = ClusterNames::for_cluster(cluster);
+    let desired = serving_certificate(cluster.spec.tls.as_ref(), &names, authority, context).await?;
     // A new cluster never starts with less than its spec asks for.
-    if wanted.is_usable() || !has_recorded_id(cluster) {
-        return Ok((wanted, None));
+    if desired.is_usable() || !has_recorded_id(cluster) {
+        return Ok((desired, None));
     }
     let Some(pod) = deployed_pod(set, &names, context).await? else {
-        return Ok((wanted, None));
+        return Ok((desired, None));
     };
-    let mut deployed = tls::of_pod(&pod, &names);
+    let mut deployed = tls::from_pod_spec(&pod, &names);
     if let Some(managed) = deployed.as_mut().filter(|tls| tls.mode == TlsMode::Managed) {
-        let issued_for = nodes.and_then(|secret| secret.annotations().get(HOSTS));
+        let issued_for = nodes.and_then(|secret| secret.annotations().get(HOSTS_ANNOTATION));
         managed.hosts = tls::additional_hosts(issued_for.map_or("", String::as_str), &names);
     }
-    let shown = serving_certificate(deployed.as_ref(), &names, authority, context).await?;
-    if !shown.is_usable() {
-        return Ok((wanted, None));
+    let current = serving_certificate(deployed.as_ref(), &names, authority, context).await?;
+    if !current.is_usable() {
+        return Ok((desired, None));
     }
     let deferred = std::mem::replace(&mut cluster.spec.tls, deployed);
-    Ok((shown, deferred.map(|tls| (tls, wanted))))
+    Ok((current, deferred.map(|tls| (tls, desired))))
 }
 
 /// The pod template, or one of the pods while the StatefulSet is recreated around them.
-async fn deployed_pod(set: Option<&StatefulSet>, names: &Names, context: &Context) -> Result<Option<PodSpec>, Error> {
+async fn deployed_pod(
+    set: Option<&StatefulSet>,
+    names: &ClusterNames,
+    context: &Context,
+) -> Result<Option<PodSpec>, Error> {
     if let Some(set) = set {
         return Ok(set.spec.as_ref().and_then(|spec| spec.template.spec.clone()));
     }
-    let api = context.api::<Pod>(&names.namespace);
+    let api = context.namespaced_api::<Pod>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
     Ok(listed.items.into_iter().find_map(|pod| pod.spec))
@@ -58,40 +62,48 @@ async fn deployed_pod(set: Option<&StatefulSet>, names: &Names, context: &Contex
 /// Looks for the certificate; `authority` is the Secret with the CA of the cluster.
 async fn serving_certificate(
     tls: Option<&Tls>,
-    names: &Names,
+    names: &ClusterNames,
     authority: Option<&Secret>,
     context: &Context,
-) -> Result<Shown, Error> {
+) -> Result<ServingCertificate, Error> {
     let Some(tls) = tls else {
-        return Ok(Shown::Nothing);
+        return Ok(ServingCertificate::Disabled);
     };
     let name = match tls.mode {
-        TlsMode::Managed => return Ok(Shown::Certificate(authority.and_then(|secret| text(secret, CA)))),
+        TlsMode::Managed => {
+            return Ok(ServingCertificate::Available(
+                authority.and_then(|secret| non_empty_entry(secret, CA_ENTRY)),
+            ));
+        }
         TlsMode::Secret | TlsMode::CertManager => secret_name(tls, names),
     };
-    let secrets = context.api::<Secret>(&names.namespace);
+    let secrets = context.namespaced_api::<Secret>(&names.namespace);
     let found = secrets.get_opt(&name).await;
     let found = found.map_err(Error::kubernetes("read the Secret with the certificate for clients"))?;
-    let is_whole = |secret: &Secret| [CERTIFICATE, KEY].iter().all(|entry| text(secret, entry).is_some());
-    if let Some(secret) = found.filter(is_whole) {
-        return Ok(Shown::Certificate(text(&secret, CA)));
+    let is_complete = |secret: &Secret| {
+        [CERTIFICATE_ENTRY, KEY_ENTRY]
+            .iter()
+            .all(|entry| non_empty_entry(secret, entry).is_some())
+    };
+    if let Some(secret) = found.filter(is_complete) {
+        return Ok(ServingCertificate::Available(non_empty_entry(&secret, CA_ENTRY)));
     }
     if tls.mode == TlsMode::CertManager && !has_cert_manager(context).await? {
-        return Ok(Shown::NoCertManager);
+        return Ok(ServingCertificate::NoCertManager);
     }
-    Ok(Shown::Missing(name))
+    Ok(ServingCertificate::Missing(name))
 }
 
-fn text(secret: &Secret, entry: &str) -> Option<String> {
+fn non_empty_entry(secret: &Secret, entry: &str) -> Option<String> {
     let text = crate::secret::text(secret, entry)?;
     (!text.is_empty()).then(|| text.to_owned())
 }
 
 /// Whether the API server knows the kinds of cert-manager.
 async fn has_cert_manager(context: &Context) -> Result<bool, Error> {
-    match context.client.list_api_group_resources(CERT_MANAGER).await {
-        Ok(known) => Ok(known.resources.iter().any(|resource| resource.kind == CERTIFICATE_KIND)),
-        Err(kube::Error::Api(answer)) if answer.code == 404 => Ok(false),
+    match context.client.list_api_group_resources(CERT_MANAGER_API_VERSION).await {
+        Ok(list) => Ok(list.resources.iter().any(|resource| resource.kind == CERTIFICATE_KIND)),
+        Err(kube::Error::Api(status)) if status.code == 404 => Ok(false),
         Err(error) => Err(Error::kubernetes("look for cert-manager")(error)),
     }
 }

@@ -3,62 +3,65 @@
 use k8s_openapi::api::core::v1::{ContainerStateWaiting, ContainerStatus, Pod};
 use kube::ResourceExt as _;
 
-use crate::controllers::cluster::model::Obstacle;
+use crate::controllers::cluster::model::StartupProblem;
 
 /// What containers wait for in every pod that starts.
-const USUAL: [&str; 2] = ["ContainerCreating", "PodInitializing"];
+const NORMAL_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 /// What waiting does not help against.
-const LASTING: [&str; 3] = ["ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
+const PERMANENT_REASONS: [&str; 3] = ["ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
 /// A container that ended is started again, each time later.
-const CRASHES: &str = "CrashLoopBackOff";
+const CRASH_LOOP_REASON: &str = "CrashLoopBackOff";
 
 /// What Kubernetes says of a pod that has no place, or whose containers wait for more than usual.
-pub(crate) fn of(pod: &Pod) -> Option<Obstacle> {
+pub(crate) fn from_pod(pod: &Pod) -> Option<StartupProblem> {
     let status = pod.status.as_ref()?;
     let mut conditions = status.conditions.iter().flatten();
-    let unplaced = conditions.find(|condition| condition.type_ == "PodScheduled" && condition.status == "False");
-    if let Some(condition) = unplaced {
-        return Some(Obstacle {
-            what: said(condition.reason.as_deref(), condition.message.as_deref()),
-            is_lasting: false,
+    let unscheduled = conditions.find(|condition| condition.type_ == "PodScheduled" && condition.status == "False");
+    if let Some(condition) = unscheduled {
+        return Some(StartupProblem {
+            message: join_reason_and_message(condition.reason.as_deref(), condition.message.as_deref()),
+            is_permanent: false,
         });
     }
-    let first = status.init_container_statuses.iter().flatten();
-    let mut containers = first.chain(status.container_statuses.iter().flatten());
+    let init_containers = status.init_container_statuses.iter().flatten();
+    let mut containers = init_containers.chain(status.container_statuses.iter().flatten());
     containers.find_map(|container| {
         let state = container.state.as_ref()?;
         match &state.waiting {
-            Some(waiting) => waits_for(pod, container, waiting),
+            Some(waiting) => waiting_problem(pod, container, waiting),
             // Between two pauses it runs for a moment.
-            None => (!container.ready && container.restart_count > 1).then(|| crashes(pod, container)),
+            None => (!container.ready && container.restart_count > 1).then(|| crash_loop_problem(pod, container)),
         }
     })
 }
 
-fn crashes(pod: &Pod, container: &ContainerStatus) -> Obstacle {
+fn crash_loop_problem(pod: &Pod, container: &ContainerStatus) -> StartupProblem {
     let (namespace, pod, name) = (pod.namespace().unwrap_or_default(), pod.name_any(), &container.name);
-    Obstacle {
-        what: format!(
+    StartupProblem {
+        message: format!(
             "container {name} is crash-looping: kubectl -n {namespace} logs {pod} -c {name} --previous says why"
         ),
-        is_lasting: false,
+        is_permanent: false,
     }
 }
 
-fn waits_for(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> Option<Obstacle> {
-    let reason = waiting.reason.as_deref().filter(|reason| !USUAL.contains(reason))?;
-    if reason == CRASHES {
-        return Some(crashes(pod, container));
+fn waiting_problem(pod: &Pod, container: &ContainerStatus, waiting: &ContainerStateWaiting) -> Option<StartupProblem> {
+    let reason = waiting
+        .reason
+        .as_deref()
+        .filter(|reason| !NORMAL_REASONS.contains(reason))?;
+    if reason == CRASH_LOOP_REASON {
+        return Some(crash_loop_problem(pod, container));
     }
-    Some(Obstacle {
-        what: said(Some(reason), waiting.message.as_deref()),
-        is_lasting: LASTING.contains(&reason),
+    Some(StartupProblem {
+        message: join_reason_and_message(Some(reason), waiting.message.as_deref()),
+        is_permanent: PERMANENT_REASONS.contains(&reason),
     })
 }
 
-fn said(reason: Option<&str>, message: Option<&str>) -> String {
-    let said: Vec<_> = [reason, message].into_iter().flatten().collect();
-    said.join(": ")
+fn join_reason_and_message(reason: Option<&str>, message: Option<&str>) -> String {
+    let parts: Vec<_> = [reason, message].into_iter().flatten().collect();
+    parts.join(": ")
 }
 
 #[cfg(test)]
@@ -67,23 +70,23 @@ mod tests {
 
     use super::*;
 
-    fn seen(status: &Value) -> Option<Obstacle> {
+    fn problem_for_status(status: &Value) -> Option<StartupProblem> {
         let pod = json!({"metadata": {"name": "demo-0", "namespace": "apps"}, "status": status});
-        of(&serde_json::from_value(pod).expect("a pod"))
+        from_pod(&serde_json::from_value(pod).expect("a pod"))
     }
 
-    fn waiting(list: &str, reason: &str, message: &str) -> Option<Obstacle> {
+    fn waiting(list: &str, reason: &str, message: &str) -> Option<StartupProblem> {
         let container = json!({"name": "node", "image": "x", "imageID": "", "ready": false, "restartCount": 3,
             "state": {"waiting": {"reason": reason, "message": message}}});
-        seen(&json!({ list: [container] }))
+        problem_for_status(&json!({ list: [container] }))
     }
 
     #[test]
-    fn what_kubernetes_says_of_a_pod_that_does_not_run_is_repeated() {
-        let unplaced = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
+    fn pod_status_yields_startup_problem() {
+        let unscheduled = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
             "message": "0/3 nodes are available: 3 Insufficient memory."});
         let lines = [
-            seen(&json!({"conditions": [unplaced]})),
+            problem_for_status(&json!({"conditions": [unscheduled]})),
             waiting("containerStatuses", "ImagePullBackOff", "Back-off pulling image \"x\""),
             waiting(
                 "containerStatuses",
@@ -93,18 +96,21 @@ mod tests {
             waiting("containerStatuses", "CrashLoopBackOff", "back-off 5m0s"),
             waiting("initContainerStatuses", "CrashLoopBackOff", "back-off 5m0s"),
             waiting("containerStatuses", "ContainerCreating", ""),
-            seen(
+            problem_for_status(
                 &json!({"containerStatuses": [{"name": "node", "image": "x", "imageID": "", "ready": false, "restartCount": 3,
                 "state": {"running": {}}}]}),
             ),
-            seen(&json!({"conditions": [{"type": "PodScheduled", "status": "True"}]})),
+            problem_for_status(&json!({"conditions": [{"type": "PodScheduled", "status": "True"}]})),
         ];
-        let line = |found: &Option<Obstacle>| match found {
-            Some(Obstacle { what, is_lasting: true }) => format!("lasting: {what}"),
-            Some(Obstacle {
-                what,
-                is_lasting: false,
-            }) => what.clone(),
+        let line = |found: &Option<StartupProblem>| match found {
+            Some(StartupProblem {
+                message,
+                is_permanent: true,
+            }) => format!("lasting: {message}"),
+            Some(StartupProblem {
+                message,
+                is_permanent: false,
+            }) => message.clone(),
             None => "nothing".to_owned(),
         };
         insta::assert_snapshot!(lines.iter().map(line).collect::<Vec<_>>().join("\n"));

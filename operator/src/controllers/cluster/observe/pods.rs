@@ -7,37 +7,45 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 
 use super::obstacles;
-use crate::controllers::cluster::model::PodSeen;
-use crate::controllers::cluster::resources::pod::cluster_of;
-use crate::controllers::cluster::resources::settings::SETTINGS;
+use crate::controllers::cluster::model::ObservedPod;
+use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
+use crate::controllers::cluster::resources::settings::SETTINGS_ANNOTATION;
 use crate::error::Error;
-use crate::names::Names;
+use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
 /// The pods of the cluster, in ordinal order; none where there is none.
-pub(crate) async fn observe(names: &Names, count: usize, context: &Context) -> Result<Vec<Option<PodSeen>>, Error> {
-    let api = context.api::<Pod>(&names.namespace);
+pub(crate) async fn observe(
+    names: &ClusterNames,
+    count: usize,
+    context: &Context,
+) -> Result<Vec<Option<ObservedPod>>, Error> {
+    let api = context.namespaced_api::<Pod>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
-    let mut found: BTreeMap<String, PodSeen> = listed.items.iter().map(|pod| (pod.name_any(), seen(pod))).collect();
+    let mut found: BTreeMap<String, ObservedPod> = listed
+        .items
+        .iter()
+        .map(|pod| (pod.name_any(), to_observed_pod(pod)))
+        .collect();
     let pod = |ordinal| found.remove(&names.pod(ordinal));
     Ok((0..count).map(pod).collect())
 }
 
-fn seen(pod: &Pod) -> PodSeen {
+fn to_observed_pod(pod: &Pod) -> ObservedPod {
     let status = pod.status.as_ref();
     let containers = status.and_then(|status| status.container_statuses.as_ref());
     let runs = containers.into_iter().flatten().any(|container| {
         let state = container.state.as_ref();
         state.is_some_and(|state| state.running.is_some())
     });
-    PodSeen {
+    ObservedPod {
         uid: pod.uid().unwrap_or_default(),
-        settings: pod.annotations().get(SETTINGS).cloned(),
-        cluster_id: pod.spec.as_ref().and_then(cluster_of),
-        machine: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
+        settings_digest: pod.annotations().get(SETTINGS_ANNOTATION).cloned(),
+        cluster_id: pod.spec.as_ref().and_then(cluster_id_from_pod),
+        kubernetes_node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
         is_running: runs,
-        is_going: pod.metadata.deletion_timestamp.is_some(),
-        obstacle: obstacles::of(pod),
+        is_terminating: pod.metadata.deletion_timestamp.is_some(),
+        startup_problem: obstacles::from_pod(pod),
     }
 }

@@ -4,19 +4,24 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 
-use crate::controllers::cluster::model::{LOST, Missing, OF, Purpose, Recovery};
+use crate::controllers::cluster::model::{
+    LOST_CLUSTER_ID_ANNOTATION, MissingSecret, RECOVERED_FROM_ANNOTATION, Recovery, SecretPurpose,
+};
 use crate::error::Error;
 
 /// Looks for each.
-pub(crate) async fn missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<Missing>, Error> {
+pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<MissingSecret>, Error> {
     let api_keys = cluster
         .spec
         .auth
         .as_ref()
         .and_then(|auth| auth.api_keys_secret_ref.as_ref());
     let named = [
-        (Purpose::ApiKeys, api_keys),
-        (Purpose::SealingKeys, cluster.spec.encryption_key_secret_ref.as_ref()),
+        (SecretPurpose::ApiKeys, api_keys),
+        (
+            SecretPurpose::EncryptionKeys,
+            cluster.spec.encryption_key_secret_ref.as_ref(),
+        ),
     ];
     let mut missing = Vec::new();
     for (purpose, secret) in named {
@@ -27,17 +32,17 @@ pub(crate) async fn missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> 
             .is_none()
         {
             let name = secret.name.clone();
-            missing.push(Missing { purpose, name });
+            missing.push(MissingSecret { purpose, name });
         }
     }
     Ok(missing)
 }
 
 /// What is written down with the CA; none for a cluster that was never lost.
-pub(crate) fn recovery(authority: &Secret) -> Option<Recovery> {
+pub(crate) fn recorded_recovery(authority: &Secret) -> Option<Recovery> {
     let annotation = |name| authority.annotations().get(name).cloned();
     Some(Recovery {
-        lost: annotation(LOST)?,
-        pod: annotation(OF)?,
+        lost_cluster_id: annotation(LOST_CLUSTER_ID_ANNOTATION)?,
+        pod: annotation(RECOVERED_FROM_ANNOTATION)?,
     })
 }

@@ -1,25 +1,25 @@
 //! What changes in a cluster that works: who is a member, which pods run, how large the volumes are. One node at a time, and
 //! only while the others do well.
 
-use super::{lost, pods, recovery, scaling, volumes};
-use crate::controllers::cluster::members::Members;
-use crate::controllers::cluster::model::{Change, Observed};
+use super::{node_loss, pods, recovery, scaling, volumes};
+use crate::controllers::cluster::members::Membership;
+use crate::controllers::cluster::model::{Observed, PendingChange};
 
 /// Everything that differs from what the spec wants, the most urgent first.
-pub(crate) fn next(observed: &Observed) -> Vec<Change> {
-    let members = Members::of(observed);
+pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
+    let members = Membership::from_observed(observed);
     // A pod that does not run keeps nobody, and may be what everything else waits for.
-    let idle = pods::replace_idle(observed);
-    let joining = scaling::next(observed, members.as_ref());
-    let is_settled = idle.is_none() && members.as_ref().is_none_or(Members::is_settled);
-    let rolling = if is_settled {
-        pods::roll(observed, members.as_ref())
+    let idle = pods::replace_idle_pods(observed);
+    let joining = scaling::next_change(observed, members.as_ref());
+    let is_stable = idle.is_none() && members.as_ref().is_none_or(Membership::is_stable);
+    let rolling = if is_stable {
+        pods::rolling_update(observed, members.as_ref())
     } else {
         None
     };
-    let lost = lost::replace(observed, members.as_ref());
-    let volumes = volumes::grow(observed);
-    let recovered = recovery::renew_others(observed);
+    let lost = node_loss::replace_lost_volume(observed, members.as_ref());
+    let volumes = volumes::expand(observed);
+    let recovered = recovery::replace_old_cluster_pods(observed);
     [idle, recovered, lost, joining, rolling, volumes]
         .into_iter()
         .flatten()

@@ -2,56 +2,56 @@
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 
-use crate::controllers::cluster::members::Members;
-use crate::controllers::cluster::model::{Act, Change, Observed, PodSeen};
-use crate::controllers::cluster::resources::pod::cluster_of;
+use crate::controllers::cluster::members::Membership;
+use crate::controllers::cluster::model::{Observed, ObservedPod, Operation, PendingChange};
+use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
 use crate::controllers::cluster::resources::settings;
 
 /// Reason of the condition while pods are replaced.
-const ROLLING: &str = "RollingUpdate";
+const ROLLING_UPDATE: &str = "RollingUpdate";
 
 /// Whether pods that are made now are of the cluster `id`.
-pub(crate) fn are_made_for(observed: &Observed, id: &str) -> bool {
-    let spec = current_set(observed).and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
-    spec.and_then(cluster_of).as_deref() == Some(id)
+pub(crate) fn template_has_cluster_id(observed: &Observed, id: &str) -> bool {
+    let spec = synced_stateful_set(observed).and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
+    spec.and_then(cluster_id_from_pod).as_deref() == Some(id)
 }
 
 /// The `StatefulSet`, once its last change holds for new pods.
-fn current_set(observed: &Observed) -> Option<&StatefulSet> {
+fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
     let set = observed.stateful_set.as_ref()?;
-    let seen = set.status.as_ref().and_then(|status| status.observed_generation);
-    (seen >= set.metadata.generation).then_some(set)
+    let observed_generation = set.status.as_ref().and_then(|status| status.observed_generation);
+    (observed_generation >= set.metadata.generation).then_some(set)
 }
 
 /// Pods by ordinal.
-type Pods<'a> = Vec<(usize, &'a PodSeen)>;
+type Pods<'a> = Vec<(usize, &'a ObservedPod)>;
 
 /// Pods that were made with other settings: those on their way out, and those that stay.
-fn outdated(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
-    let wanted = settings::digest(&observed.cluster.spec);
+fn outdated_pods(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
+    let desired_digest = settings::digest(&observed.cluster.spec);
     let pods = observed.pods.iter().enumerate();
     let pods = pods.filter_map(|(ordinal, pod)| Some((ordinal, pod.as_ref()?)));
-    pods.filter(|(_, pod)| pod.settings.as_ref() != Some(&wanted))
-        .partition(|(_, pod)| pod.is_going)
+    pods.filter(|(_, pod)| pod.settings_digest.as_ref() != Some(&desired_digest))
+        .partition(|(_, pod)| pod.is_terminating)
 }
 
 /// Whether pods that are made now have the settings of now.
 fn is_template_current(observed: &Observed) -> bool {
-    current_set(observed).is_some_and(|set| settings::are_applied(&observed.cluster.spec, set))
+    synced_stateful_set(observed).is_some_and(|set| settings::template_matches_spec(&observed.cluster.spec, set))
 }
 
-fn replace(observed: &Observed, ordinal: usize, pod: &PodSeen) -> Act {
-    Act::ReplacePod {
+fn replace_operation(observed: &Observed, ordinal: usize, pod: &ObservedPod) -> Operation {
+    Operation::ReplacePod {
         pod: observed.nodes[ordinal].pod.clone(),
         uid: pod.uid.clone(),
     }
 }
 
 /// Replaces, all at once, outdated pods that nobody would miss: their container does not run, or there is no cluster yet.
-pub(crate) fn replace_idle(observed: &Observed) -> Option<Change> {
-    let is_idle = |pod: &PodSeen| !pod.is_running || !observed.is_bootstrapped();
-    let (_, staying) = outdated(observed);
-    let idle: Vec<_> = staying.into_iter().filter(|(_, pod)| is_idle(pod)).collect();
+pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
+    let is_idle = |pod: &ObservedPod| !pod.is_running || !observed.is_bootstrapped();
+    let (_, remaining) = outdated_pods(observed);
+    let idle: Vec<_> = remaining.into_iter().filter(|(_, pod)| is_idle(pod)).collect();
     let names: Vec<_> = idle
         .iter()
         .map(|(ordinal, _)| observed.nodes[*ordinal].pod.as_str())
@@ -59,26 +59,32 @@ pub(crate) fn replace_idle(observed: &Observed) -> Option<Change> {
     if names.is_empty() || !is_template_current(observed) {
         return None;
     }
-    let acts = idle
+    let operations = idle
         .iter()
-        .map(|(ordinal, pod)| replace(observed, *ordinal, pod))
+        .map(|(ordinal, pod)| replace_operation(observed, *ordinal, pod))
         .collect();
     let message = format!("{} did not run, and is replaced by the new settings", names.join(", "));
-    Some(Change::new(ROLLING, acts, message))
+    Some(PendingChange::new(ROLLING_UPDATE, operations, message))
 }
 
 /// Replaces one pod, while every other voter does well: those that are no voters first, the leader last, once another leads.
-pub(crate) fn roll(observed: &Observed, members: Option<&Members<'_>>) -> Option<Change> {
-    let (going, outdated) = outdated(observed);
+pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
+    let (terminating, outdated) = outdated_pods(observed);
     let all = observed.pods.len();
-    let how_far = format!(
+    let progress = format!(
         "{} of {all} pods have the new settings",
-        all - outdated.len() - going.len()
+        all - outdated.len() - terminating.len()
     );
-    let change = |acts, what: String| Some(Change::new(ROLLING, acts, format!("{how_far}; {what}")));
+    let change = |operations, detail: String| {
+        Some(PendingChange::new(
+            ROLLING_UPDATE,
+            operations,
+            format!("{progress}; {detail}"),
+        ))
+    };
     if outdated.is_empty() {
         // The last one still serves while it stops.
-        let (last, _) = going.first()?;
+        let (last, _) = terminating.first()?;
         return change(Vec::new(), format!("{} stops", observed.nodes[*last].pod));
     }
     let Some(members) = members else {
@@ -88,29 +94,38 @@ pub(crate) fn roll(observed: &Observed, members: Option<&Members<'_>>) -> Option
         return change(Vec::new(), "the StatefulSet is being updated".to_owned());
     }
     let pod = |ordinal: usize| observed.nodes[ordinal].pod.as_str();
-    let is_there = |ordinal: usize| observed.pods[ordinal].as_ref().is_some_and(|pod| !pod.is_going);
-    let is_well = |ordinal: usize| !members.votes(ordinal) || (is_there(ordinal) && members.is_well(ordinal));
-    let ill: Vec<usize> = (0..all).filter(|ordinal| !is_well(*ordinal)).collect();
-    let rank =
-        |(ordinal, _): &&(usize, &PodSeen)| (members.leads(*ordinal), members.votes(*ordinal), usize::MAX - ordinal);
+    let is_present = |ordinal: usize| observed.pods[ordinal].as_ref().is_some_and(|pod| !pod.is_terminating);
+    let is_healthy =
+        |ordinal: usize| !members.is_voter(ordinal) || (is_present(ordinal) && members.is_healthy(ordinal));
+    let unhealthy: Vec<usize> = (0..all).filter(|ordinal| !is_healthy(*ordinal)).collect();
+    let rank = |(ordinal, _): &&(usize, &ObservedPod)| {
+        (
+            members.is_leader(*ordinal),
+            members.is_voter(*ordinal),
+            usize::MAX - ordinal,
+        )
+    };
     // The one that does not do well may be replaced, since every other does.
-    let candidate = match ill.as_slice() {
+    let candidate = match unhealthy.as_slice() {
         [] => outdated.iter().min_by_key(rank),
-        [ill] => outdated.iter().find(|(ordinal, _)| ordinal == ill),
+        [unhealthy] => outdated.iter().find(|(ordinal, _)| ordinal == unhealthy),
         [_, _, ..] => None,
     };
-    let Some((next, seen)) = candidate else {
-        let ill: Vec<_> = ill.into_iter().map(pod).collect();
-        return change(Vec::new(), format!("waiting until {} has caught up", ill.join(", ")));
+    let Some((next, observed_pod)) = candidate else {
+        let unhealthy: Vec<_> = unhealthy.into_iter().map(pod).collect();
+        return change(
+            Vec::new(),
+            format!("waiting until {} has caught up", unhealthy.join(", ")),
+        );
     };
-    let others_vote = (0..all).any(|ordinal| ordinal != *next && members.votes(ordinal));
-    if members.leads(*next) && others_vote {
+    let has_other_voter = (0..all).any(|ordinal| ordinal != *next && members.is_voter(ordinal));
+    if members.is_leader(*next) && has_other_voter {
         let leader = pod(*next).to_owned();
-        let what = format!("{leader} is transferring leadership");
-        return change(vec![Act::MoveLeader { pod: leader }], what);
+        let detail = format!("{leader} is transferring leadership");
+        return change(vec![Operation::TransferLeadership { pod: leader }], detail);
     }
     change(
-        vec![replace(observed, *next, seen)],
+        vec![replace_operation(observed, *next, observed_pod)],
         format!("{} is replaced", pod(*next)),
     )
 }

@@ -9,17 +9,19 @@ use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
 use kube::ResourceExt as _;
 
 use super::{pods, volumes};
-use crate::controllers::cluster::members::{self, best_informed, is_available};
-use crate::controllers::cluster::model::{Act, Change, Observed, PodSeen, Recovery, SILENT, Standing, Step};
-use crate::names::{self, Names};
-use crate::runtime::conditions::Wanted;
-use crate::runtime::context::Happened;
+use crate::controllers::cluster::members::{self, has_quorum, most_current_status};
+use crate::controllers::cluster::model::{
+    ClusterPhase, Observed, ObservedPod, Operation, PendingChange, Recovery, Step, UNREACHABLE_GRACE_PERIOD,
+};
+use crate::names::{self, ClusterNames};
+use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::context::EventSpec;
 
 /// Annotation by which somebody consents; its value is the id of the lost cluster.
-pub(crate) const CONSENT: &str = "confman.io/recover-quorum";
+pub(crate) const CONSENT_ANNOTATION: &str = "confman.io/recover-quorum";
 
 /// Type of the condition that says why nothing is recovered although somebody consented.
-const REFUSED: &str = "RecoveryRefused";
+const RECOVERY_REFUSED: &str = "RecoveryRefused";
 /// Its reason where there was nothing to recover.
 const NOTHING_LOST: &str = "NothingLost";
 const NOTHING_LEFT: &str = "NothingLeft";
@@ -27,230 +29,248 @@ const NOTHING_LEFT: &str = "NothingLeft";
 const RECOVERING: &str = "Recovering";
 
 /// The members as those know them that are left.
-struct Rest<'a> {
+struct Survivors<'a> {
     /// Who votes.
     voters: Vec<&'a MemberStatus>,
     /// Voters that answer, by ordinal.
-    left: Vec<(usize, &'a NodeStatus)>,
+    reachable: Vec<(usize, &'a NodeStatus)>,
 }
 
-impl<'a> Rest<'a> {
-    fn of(observed: &'a Observed) -> Option<Self> {
-        let best = best_informed(&observed.answers)?;
+impl<'a> Survivors<'a> {
+    fn from_observed(observed: &'a Observed) -> Option<Self> {
+        let best = most_current_status(&observed.node_statuses)?;
         let voters: Vec<_> = members::voters(best).collect();
-        let is_voter = |answer: &NodeStatus| voters.iter().any(|voter| voter.node_id == answer.node_id);
-        let answers = observed.answers.iter().enumerate();
-        let answers = answers.filter_map(|(ordinal, answer)| Some((ordinal, answer.as_ref()?)));
+        let is_voter = |status: &NodeStatus| voters.iter().any(|voter| voter.node_id == status.node_id);
+        let statuses = observed.node_statuses.iter().enumerate();
+        let statuses = statuses.filter_map(|(ordinal, status)| Some((ordinal, status.as_ref()?)));
         Some(Self {
-            left: answers.filter(|(_, answer)| is_voter(answer)).collect(),
+            reachable: statuses.filter(|(_, status)| is_voter(status)).collect(),
             voters,
         })
     }
 
     fn is_majority(&self) -> bool {
-        self.left.len() * 2 > self.voters.len()
+        self.reachable.len() * 2 > self.voters.len()
     }
 
     /// The one whose log goes furthest: everything that a majority had is in it, if it is in any.
-    fn furthest(&self) -> Option<usize> {
-        let left = self.left.iter();
-        let furthest = left.max_by_key(|(_, answer)| (answer.last_log_term, answer.last_log_index));
-        furthest.map(|(ordinal, _)| *ordinal)
+    fn most_up_to_date(&self) -> Option<usize> {
+        let reachable = self.reachable.iter();
+        let latest = reachable.max_by_key(|(_, status)| (status.last_log_term, status.last_log_index));
+        latest.map(|(ordinal, _)| *ordinal)
     }
 }
 
-fn consent(cluster: &ConfmanCluster) -> Option<&String> {
-    cluster.annotations().get(CONSENT)
+fn consented_cluster_id(cluster: &ConfmanCluster) -> Option<&String> {
+    cluster.annotations().get(CONSENT_ANNOTATION)
 }
 
 /// Begins a recovery that was consented to, while no majority is left.
-pub(crate) fn begin(observed: &Observed) -> Option<Step> {
-    if consent(&observed.cluster)? != &observed.id || refused(observed).is_some() {
+pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
+    if consented_cluster_id(&observed.cluster)? != &observed.id || rejection_condition(observed).is_some() {
         return None;
     }
     // Who is silent for a moment may lead the others.
-    if observed.silent.iter().flatten().any(|silence| *silence < SILENT) {
+    if observed
+        .unreachable_for
+        .iter()
+        .flatten()
+        .any(|downtime| *downtime < UNREACHABLE_GRACE_PERIOD)
+    {
         return None;
     }
-    let furthest = Rest::of(observed)?.furthest()?;
+    let source = Survivors::from_observed(observed)?.most_up_to_date()?;
     Some(Step::Recover {
         recovery: Recovery {
-            lost: observed.id.clone(),
-            pod: observed.nodes[furthest].pod.clone(),
+            lost_cluster_id: observed.id.clone(),
+            pod: observed.nodes[source].pod.clone(),
         },
-        next: names::next_id(&observed.id, &names::first_uid(&observed.cluster)),
+        next: names::next_cluster_id(&observed.id, &names::original_uid(&observed.cluster)),
     })
 }
 
 /// Tells of a recovery that begins.
-pub(crate) fn begun(recovery: &Recovery, next: &str) -> Happened {
-    let Recovery { lost, pod } = recovery;
-    Happened {
+pub(crate) fn started_event(recovery: &Recovery, next: &str) -> EventSpec {
+    let Recovery { lost_cluster_id, pod } = recovery;
+    EventSpec {
         is_warning: true,
         reason: "RecoveryBegun".to_owned(),
-        action: format!("Recover {lost}"),
-        note: format!("cluster {lost} has lost quorum; recovering {next} from the data of {pod}"),
+        action: format!("Recover {lost_cluster_id}"),
+        note: format!("cluster {lost_cluster_id} has lost quorum; recovering {next} from the data of {pod}"),
     }
 }
 
 /// Tells of a consent that counts nothing, when `status` says so for the first time.
-pub(crate) fn newly_refused(cluster: &ConfmanCluster, status: &ConfmanClusterStatus) -> Option<Happened> {
-    let said = |status: &ConfmanClusterStatus| {
+pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterStatus) -> Option<EventSpec> {
+    let message_in = |status: &ConfmanClusterStatus| {
         let mut conditions = status.conditions.iter();
         conditions
-            .find(|condition| condition.type_ == REFUSED)
+            .find(|condition| condition.type_ == RECOVERY_REFUSED)
             .map(|condition| condition.message.clone())
     };
-    let note = said(status)?;
-    let is_new = cluster.status.as_ref().and_then(said).as_ref() != Some(&note);
-    is_new.then(|| Happened {
+    let note = message_in(status)?;
+    let is_new = cluster.status.as_ref().and_then(message_in).as_ref() != Some(&note);
+    is_new.then(|| EventSpec {
         is_warning: true,
-        reason: REFUSED.to_owned(),
-        action: format!("Recover {}", consent(cluster).map_or("", String::as_str)),
+        reason: RECOVERY_REFUSED.to_owned(),
+        action: format!("Recover {}", consented_cluster_id(cluster).map_or("", String::as_str)),
         note,
     })
 }
 
 /// Why a consent counts nothing; none if it counts, has been used, or there is none.
-pub(crate) fn refused(observed: &Observed) -> Option<Wanted> {
-    let given = consent(&observed.cluster)?;
+pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> {
+    let consented_id = consented_cluster_id(&observed.cluster)?;
     if observed
         .recovery
         .as_ref()
-        .is_some_and(|recovery| recovery.lost == *given)
+        .is_some_and(|recovery| recovery.lost_cluster_id == *consented_id)
     {
         return None;
     }
-    let say = |reason, message: String| Some(Wanted::new(REFUSED, "True", reason, message));
-    if *given != observed.id {
+    let reject = |reason, message: String| Some(ConditionSpec::new(RECOVERY_REFUSED, "True", reason, message));
+    if *consented_id != observed.id {
         let message = format!(
-            "the annotation {CONSENT} names cluster {given}, and this is {}",
+            "the annotation {CONSENT_ANNOTATION} names cluster {consented_id}, and this is {}",
             observed.id
         );
-        return say("OtherCluster", message);
+        return reject("OtherCluster", message);
     }
     // A consent that was given too early must not count when a majority is away for a moment, months later.
     let status = observed.cluster.status.as_ref();
-    let was_refused = |reason: &str| {
+    let was_rejected = |reason: &str| {
         let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
-        conditions.any(|condition| condition.type_ == REFUSED && condition.reason == reason)
+        conditions.any(|condition| condition.type_ == RECOVERY_REFUSED && condition.reason == reason)
     };
-    let Names { namespace, cluster } = Names::of(&observed.cluster);
-    let remove = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT}-");
-    let rest = Rest::of(observed);
-    if was_refused(NOTHING_LOST) || is_available(&observed.answers) || rest.as_ref().is_some_and(Rest::is_majority) {
+    let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
+    let remove = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT_ANNOTATION}-");
+    let survivors = Survivors::from_observed(observed);
+    if was_rejected(NOTHING_LOST)
+        || has_quorum(&observed.node_statuses)
+        || survivors.as_ref().is_some_and(Survivors::is_majority)
+    {
         let message = format!(
-            "the cluster had quorum when the annotation {CONSENT} was set, so it is ignored. Remove it, and set \
+            "the cluster had quorum when the annotation {CONSENT_ANNOTATION} was set, so it is ignored. Remove it, and set \
              it again if quorum is lost: {remove}"
         );
-        return say(NOTHING_LOST, message);
+        return reject(NOTHING_LOST, message);
     }
     // Nor for whoever happens to be the first to come back.
-    if was_refused(NOTHING_LEFT) || rest.is_none() {
+    if was_rejected(NOTHING_LEFT) || survivors.is_none() {
         let message = format!(
-            "no member with data responded, so the annotation {CONSENT} is ignored. Restore a backup into a new \
+            "no member with data responded, so the annotation {CONSENT_ANNOTATION} is ignored. Restore a backup into a new \
              cluster (docs/operations/backup-and-recovery.md), or remove it, and set it again once every recoverable member is back: {remove}"
         );
-        return say(NOTHING_LEFT, message);
+        return reject(NOTHING_LEFT, message);
     }
     None
 }
 
 /// What to do about a majority that does not come back by itself; none while there is one, or it may.
-pub(crate) fn standing(observed: &Observed) -> Option<Standing> {
-    if is_available(&observed.answers) {
+pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
+    if has_quorum(&observed.node_statuses) {
         return None;
     }
-    let rest = Rest::of(observed);
+    let survivors = Survivors::from_observed(observed);
     // Where nobody knows who votes, all do.
-    let is_gone = |ordinal: usize| {
+    let is_missing_voter = |ordinal: usize| {
         let address = &observed.nodes[ordinal].peer_address;
-        rest.as_ref().is_none_or(|rest| {
-            let votes = rest.voters.iter().any(|voter| voter.address == *address);
-            votes && !rest.left.iter().any(|(left, _)| *left == ordinal)
+        survivors.as_ref().is_none_or(|survivors| {
+            let votes = survivors.voters.iter().any(|voter| voter.address == *address);
+            votes && !survivors.reachable.iter().any(|(reachable, _)| *reachable == ordinal)
         })
     };
     let loss = |ordinal: usize| {
         let pod = &observed.nodes[ordinal].pod;
-        match (&observed.lost[ordinal], &observed.answers[ordinal]) {
-            (Some(loss), _) => Some(loss.of(pod)),
+        match (&observed.losses[ordinal], &observed.node_statuses[ordinal]) {
+            (Some(loss), _) => Some(loss.describe(pod)),
             // It has begun anew, and nobody can let it in.
-            (None, Some(answer)) if answer.cluster_id.is_none() => {
+            (None, Some(status)) if status.cluster_id.is_none() => {
                 Some(format!("{pod} has lost the data on its volume"))
             }
             (None, Some(_) | None) => None,
         }
     };
-    let gone: Vec<_> = (0..observed.nodes.len())
-        .filter(|ordinal| is_gone(*ordinal))
+    let causes: Vec<_> = (0..observed.nodes.len())
+        .filter(|ordinal| is_missing_voter(*ordinal))
         .filter_map(loss)
         .collect();
-    let voters = rest.as_ref().map_or(observed.nodes.len(), |rest| rest.voters.len());
-    if voters.saturating_sub(gone.len()) * 2 > voters {
+    let voters = survivors
+        .as_ref()
+        .map_or(observed.nodes.len(), |survivors| survivors.voters.len());
+    if voters.saturating_sub(causes.len()) * 2 > voters {
         return None;
     }
-    let gone = gone.join("; ");
-    let Some(furthest) = rest.and_then(|rest| rest.furthest()) else {
+    let causes = causes.join("; ");
+    let Some(source) = survivors.and_then(|survivors| survivors.most_up_to_date()) else {
         let message = format!(
-            "no member is left: {gone}. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
+            "no member is left: {causes}. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
         );
-        return Some(Standing::Stalled("QuorumLost", message));
+        return Some(ClusterPhase::Stalled("QuorumLost", message));
     };
-    let (pod, id) = (&observed.nodes[furthest].pod, &observed.id);
-    let Names { namespace, cluster } = Names::of(&observed.cluster);
+    let (pod, id) = (&observed.nodes[source].pod, &observed.id);
+    let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
     let message = format!(
-        "quorum is lost among the {voters} members: {gone}. Nothing can be published; {pod} still answers stale reads. If the \
+        "quorum is lost among the {voters} members: {causes}. Nothing can be published; {pod} still answers stale reads. If the \
          others come back, the cluster recovers automatically. If they never will, recover a new cluster from the data of {pod}; writes that only \
          the others had are lost, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
-         {CONSENT}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
+         {CONSENT_ANNOTATION}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
     );
-    Some(Standing::Stalled("QuorumLost", message))
+    Some(ClusterPhase::Stalled("QuorumLost", message))
 }
 
 /// The next step while the new cluster does not answer yet: the pod with the volume is replaced by one that recovers it first.
-pub(crate) fn go_on(observed: &Observed, steps: &mut Vec<Step>) -> Option<Standing> {
-    let Recovery { lost, pod } = observed.recovery.as_ref().filter(|_| !observed.is_bootstrapped())?;
+pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> Option<ClusterPhase> {
+    let Recovery { lost_cluster_id, pod } = observed.recovery.as_ref().filter(|_| !observed.is_bootstrapped())?;
     let ordinal = observed.nodes.iter().position(|node| node.pod == *pod);
-    let seen = ordinal.and_then(|ordinal| observed.pods.get(ordinal)?.as_ref());
-    let is_old = |seen: &&PodSeen| !seen.is_going && seen.cluster_id.as_ref() != Some(&observed.id);
-    if let Some(seen) = seen.filter(is_old)
-        && pods::are_made_for(observed, &observed.id)
+    let source_pod = ordinal.and_then(|ordinal| observed.pods.get(ordinal)?.as_ref());
+    let is_old =
+        |source_pod: &&ObservedPod| !source_pod.is_terminating && source_pod.cluster_id.as_ref() != Some(&observed.id);
+    if let Some(source_pod) = source_pod.filter(is_old)
+        && pods::template_has_cluster_id(observed, &observed.id)
     {
-        let (pod, uid) = (pod.clone(), seen.uid.clone());
-        steps.push(Step::Change(Act::ReplacePod { pod, uid }));
-    } else if seen.is_some_and(|seen| !seen.is_running) {
+        let (pod, uid) = (pod.clone(), source_pod.uid.clone());
+        steps.push(Step::Change(Operation::ReplacePod { pod, uid }));
+    } else if source_pod.is_some_and(|source_pod| !source_pod.is_running) {
         // It may fail for its image or its memory, which the spec has put right by now.
-        let idle = pods::replace_idle(observed).into_iter().flat_map(|change| change.acts);
-        let own = idle.filter(|act| matches!(act, Act::ReplacePod { pod: replaced, .. } if replaced == pod));
+        let idle = pods::replace_idle_pods(observed)
+            .into_iter()
+            .flat_map(|change| change.operations);
+        let own = idle
+            .filter(|operation| matches!(operation, Operation::ReplacePod { pod: replaced, .. } if replaced == pod));
         steps.extend(own.map(Step::Change));
     }
-    steps.extend(volumes::grow(observed).into_iter().flat_map(Change::into_steps));
-    let namespace = Names::of(&observed.cluster).namespace;
+    steps.extend(
+        volumes::expand(observed)
+            .into_iter()
+            .flat_map(PendingChange::into_steps),
+    );
+    let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     let message = format!(
-        "the volume of {pod} becomes the first of cluster {}, made of what is left of {lost}: kubectl -n {namespace} logs {pod} -c \
+        "the volume of {pod} becomes the first of cluster {}, made of what is left of {lost_cluster_id}: kubectl -n {namespace} logs {pod} -c \
          recover",
         observed.id
     );
-    Some(Standing::Changing(RECOVERING, message))
+    Some(ClusterPhase::Changing(RECOVERING, message))
 }
 
 /// Once the new cluster works, the nodes that still run for the lost one begin anew and join it.
-pub(crate) fn renew_others(observed: &Observed) -> Option<Change> {
+pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingChange> {
     let lost = &observed
         .recovery
         .as_ref()
-        .filter(|_| is_available(&observed.answers))?
-        .lost;
+        .filter(|_| has_quorum(&observed.node_statuses))?
+        .lost_cluster_id;
     let nodes = observed.nodes.iter().zip(&observed.pods);
     let old = nodes.filter_map(|(node, pod)| {
         let pod = pod
             .as_ref()
-            .filter(|pod| !pod.is_going && pod.cluster_id.as_ref() == Some(lost))?;
+            .filter(|pod| !pod.is_terminating && pod.cluster_id.as_ref() == Some(lost))?;
         Some((node.pod.clone(), pod.uid.clone()))
     });
-    let acts: Vec<_> = old.map(|(pod, uid)| Act::ReplacePod { pod, uid }).collect();
+    let operations: Vec<_> = old.map(|(pod, uid)| Operation::ReplacePod { pod, uid }).collect();
     let message = "the other nodes start empty and join".to_owned();
-    (!acts.is_empty()).then(|| Change::new(RECOVERING, acts, message))
+    (!operations.is_empty()).then(|| PendingChange::new(RECOVERING, operations, message))
 }
 
 #[cfg(test)]

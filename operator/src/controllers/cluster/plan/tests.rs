@@ -9,67 +9,69 @@ use confman_crds::{ConfmanCluster, Storage};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::controllers::cluster::model::{Act, Missing, PodSeen, Purpose, Recovery, Shown, Surroundings};
-use crate::controllers::cluster::resources::{children, is_kind, settings, tls};
-use crate::node_client::courier::parse_elsewhere;
+use crate::controllers::cluster::model::{
+    MissingSecret, ObservedPod, Operation, Recovery, ResourceInputs, SecretPurpose, ServingCertificate,
+};
+use crate::controllers::cluster::resources::{desired_resources, is_kind, settings, tls};
+use crate::node_client::clients::parse_address_override;
 use crate::runtime::service_accounts::TokenIssuer;
 
 static STORAGE: LazyLock<Storage> = LazyLock::new(Storage::default);
-static SURROUNDINGS: LazyLock<Surroundings<'_>> = LazyLock::new(|| Surroundings {
-    pods: 3,
+static INPUTS: LazyLock<ResourceInputs<'_>> = LazyLock::new(|| ResourceInputs {
+    replicas: 3,
     storage: &STORAGE,
     operator_namespace: "confman-system",
     server_ca: None,
     token_issuer: None,
     cluster_id: "cluster-1",
-    chooses_ids: false,
-    recovered: None,
+    platform_assigns_ids: false,
+    recovery_source: None,
 });
 
 /// Three nodes that are starting, and everything else as it should be.
-pub(crate) fn observed() -> Observed {
+pub(crate) fn starting_cluster() -> Observed {
     let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
         "metadata": {"name": "demo", "namespace": "apps", "uid": "cluster-1"},
         "spec": {"replicas": 3, "image": "confman-node:1", "rootAdmins": ["user:platform"],
             "auth": {"apiKeysSecretRef": {"name": "keys"}}}});
     let cluster: ConfmanCluster = serde_json::from_value(cluster).expect("a cluster");
-    let due = Some(children(&cluster, &SURROUNDINGS).expect("objects"));
-    let nodes = parse_elsewhere("apps/demo=https://a:1|a:2,https://b:1|b:2,https://c:1|c:2").expect("addresses");
+    let resources_to_apply = Some(desired_resources(&cluster, &INPUTS).expect("objects"));
+    let nodes = parse_address_override("apps/demo=https://a:1|a:2,https://b:1|b:2,https://c:1|c:2").expect("addresses");
     Observed {
         cluster,
         id: "cluster-1".to_owned(),
         recovery: None,
         nodes: nodes.nodes,
-        authority: Kept::Ours,
-        nodes_certificate: Kept::Ours,
-        courier_certificate: Kept::Ours,
-        tracked_secrets: Vec::new(),
-        token: Some("token".to_owned()),
-        due,
-        taken: Vec::new(),
+        ca_secret: SecretState::Current,
+        node_certificates: SecretState::Current,
+        client_certificate: SecretState::Current,
+        prunable_secrets: Vec::new(),
+        bootstrap_token: Some("token".to_owned()),
+        resources_to_apply,
+        name_conflicts: Vec::new(),
         stamp_key: Some(Ok(StampKey {
             key_id: "one".to_owned(),
             public_key: vec![7; 32],
             not_after: Timestamp::from_millis(0),
         })),
-        stamp_keys_end: None,
+        stamp_keys_expiry: None,
         new_stamp_keys: Vec::new(),
         stamp_keys_to_retire: Vec::new(),
         admission: Some(Ok(())),
         is_eks: false,
-        missing: Vec::new(),
-        shown: Shown::Nothing,
+        missing_secrets: Vec::new(),
+        serving_certificate: ServingCertificate::Disabled,
         deferred_tls: None,
         stateful_set: None,
         pods: vec![None; 3],
         claims: vec![None; 3],
-        silent: vec![None; 3],
-        lost: vec![None; 3],
-        answers: vec![None; 3],
+        unreachable_for: vec![None; 3],
+        losses: vec![None; 3],
+        node_statuses: vec![None; 3],
     }
 }
 
-pub(crate) fn answer(leader: Option<&str>, cluster_id: Option<&str>) -> NodeStatus {
+pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> NodeStatus {
     NodeStatus {
         node_id: "1".to_owned(),
         cluster_id: cluster_id.map(|id| ClusterId::parse(id).expect("an id")),
@@ -87,75 +89,75 @@ pub(crate) fn answer(leader: Option<&str>, cluster_id: Option<&str>) -> NodeStat
 }
 
 /// Names of the steps, and the standing.
-fn outline(observed: &Observed) -> String {
+fn describe_plan(observed: &Observed) -> String {
     let plan = plan(observed);
     let name = |step: &Step| match step {
-        Step::MakeAuthority => "make CA".to_owned(),
-        Step::MakeNodesCertificates => "make nodes' certificates".to_owned(),
-        Step::MakeCourierCertificate => "make courier's certificate".to_owned(),
-        Step::MakeToken => "make token".to_owned(),
-        Step::Untrack(tracked) => format!("untrack {tracked:?}"),
+        Step::CreateCa => "make CA".to_owned(),
+        Step::IssueNodeCertificates => "make nodes' certificates".to_owned(),
+        Step::IssueClientCertificate => "make courier's certificate".to_owned(),
+        Step::CreateBootstrapToken => "make token".to_owned(),
+        Step::ProtectFromPruning(tracked) => format!("untrack {tracked:?}"),
         Step::Apply(objects) => format!("apply {}", objects.len()),
         Step::Initialise(body) => format!("initialise {}", body.members.join("+")),
         Step::RetireStampKey(order) => format!("retire {}", order.statement.key_id),
         Step::RegisterStampKey(key) => format!("register {}", key.statement.key.key_id),
-        Step::DeleteToken => "delete token".to_owned(),
+        Step::DeleteBootstrapToken => "delete token".to_owned(),
         Step::Recover { next, .. } => format!("recover as {next}"),
-        Step::Change(act) => format!("{act:?}"),
+        Step::Change(operation) => format!("{operation:?}"),
     };
     let steps: Vec<_> = plan.steps.iter().map(name).collect();
-    format!("{} => {:?}", steps.join(", "), plan.standing)
+    format!("{} => {:?}", steps.join(", "), plan.phase)
 }
 
 #[test]
-fn a_cluster_on_eks_is_not_bootstrapped_without_a_preset() {
+fn eks_cluster_without_preset_is_not_bootstrapped() {
     let mut on_eks = Observed {
-        answers: vec![Some(answer(None, None)); 3],
+        node_statuses: vec![Some(node_status(None, None)); 3],
         is_eks: true,
-        ..observed()
+        ..starting_cluster()
     };
-    let stalled = outline(&on_eks);
+    let stalled = describe_plan(&on_eks);
     assert!(
         stalled.contains("PresetRequired") && !stalled.contains("initialise"),
         "{stalled}"
     );
     on_eks.cluster.spec.identity = serde_json::from_value(json!({"preset": "EKS"})).expect("an identity");
-    assert!(outline(&on_eks).contains("initialise"));
+    assert!(describe_plan(&on_eks).contains("initialise"));
 }
 
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table")]
-fn each_situation_has_its_steps() {
+fn plan_steps_match_snapshot_for_each_state() {
     let empty = Observed {
-        authority: Kept::Missing,
-        nodes_certificate: Kept::Missing,
-        courier_certificate: Kept::Missing,
-        token: None,
-        ..observed()
+        ca_secret: SecretState::Missing,
+        node_certificates: SecretState::Missing,
+        client_certificate: SecretState::Missing,
+        bootstrap_token: None,
+        ..starting_cluster()
     };
     let no_key = Observed {
         stamp_key: Some(Err(
             "ConfigMap confman-system/confman-stamp-keys has no stamp key".to_owned()
         )),
-        ..observed()
+        ..starting_cluster()
     };
     let unguarded = Observed {
         admission: Some(Err("ValidatingAdmissionPolicy confman-stamp-keys is missing".to_owned())),
-        ..observed()
+        ..starting_cluster()
     };
     let two_up = Observed {
-        answers: vec![Some(answer(None, None)), None, Some(answer(None, None))],
-        ..observed()
+        node_statuses: vec![Some(node_status(None, None)), None, Some(node_status(None, None))],
+        ..starting_cluster()
     };
     let all_up = Observed {
-        answers: vec![Some(answer(None, None)); 3],
-        ..observed()
+        node_statuses: vec![Some(node_status(None, None)); 3],
+        ..starting_cluster()
     };
     // The status was not written before the operator ended: the nodes know.
     let unrecorded = Observed {
-        answers: vec![Some(answer(Some("1"), Some("cluster-1"))); 3],
+        node_statuses: vec![Some(node_status(Some("1"), Some("cluster-1"))); 3],
         stamp_key: None,
-        ..observed()
+        ..starting_cluster()
     };
     let mut recorded = unrecorded.clone();
     recorded.cluster.status = Some(confman_crds::ConfmanClusterStatus {
@@ -163,66 +165,66 @@ fn each_situation_has_its_steps() {
         ..Default::default()
     });
     let mut restoring = Observed {
-        answers: vec![None, Some(answer(None, None)), Some(answer(None, None))],
-        ..observed()
+        node_statuses: vec![None, Some(node_status(None, None)), Some(node_status(None, None))],
+        ..starting_cluster()
     };
     let from = json!({"source": {"url": "s3://backups/confman"}});
     restoring.cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
-    let running = PodSeen {
+    let running = ObservedPod {
         uid: "uid-0".to_owned(),
-        settings: Some(settings::digest(&restoring.cluster.spec)),
+        settings_digest: Some(settings::digest(&restoring.cluster.spec)),
         cluster_id: None,
-        machine: None,
+        kubernetes_node: None,
         is_running: true,
-        is_going: false,
-        obstacle: None,
+        is_terminating: false,
+        startup_problem: None,
     };
     let began_empty = Observed {
-        answers: vec![Some(answer(None, None)); 3],
+        node_statuses: vec![Some(node_status(None, None)); 3],
         pods: vec![Some(running), None, None],
         ..restoring.clone()
     };
     let restoring_unsigned = Observed {
-        token: None,
+        bootstrap_token: None,
         stamp_key: no_key.stamp_key.clone(),
         ..restoring.clone()
     };
     let no_api_keys = Observed {
-        missing: vec![Missing {
-            purpose: Purpose::ApiKeys,
+        missing_secrets: vec![MissingSecret {
+            purpose: SecretPurpose::ApiKeys,
             name: "keys".to_owned(),
         }],
-        token: None,
+        bootstrap_token: None,
         ..recorded.clone()
     };
-    let anothers = Observed {
-        authority: Kept::Anothers("cluster-0".to_owned()),
-        ..observed()
+    let other_cluster = Observed {
+        ca_secret: SecretState::OtherCluster("cluster-0".to_owned()),
+        ..starting_cluster()
     };
-    let cut_off = Observed {
-        authority: Kept::Missing,
-        nodes_certificate: Kept::Outdated,
-        courier_certificate: Kept::Outdated,
-        ..observed()
+    let ca_deleted = Observed {
+        ca_secret: SecretState::Missing,
+        node_certificates: SecretState::WrongCa,
+        client_certificate: SecretState::WrongCa,
+        ..starting_cluster()
     };
-    let half_made = Observed {
-        nodes_certificate: Kept::Outdated,
-        courier_certificate: Kept::Outdated,
-        ..observed()
+    let ca_recreated = Observed {
+        node_certificates: SecretState::WrongCa,
+        client_certificate: SecretState::WrongCa,
+        ..starting_cluster()
     };
     let authority_gone = Observed {
-        authority: Kept::Missing,
-        nodes_certificate: Kept::Missing,
+        ca_secret: SecretState::Missing,
+        node_certificates: SecretState::Missing,
         ..recorded.clone()
     };
     let another_authority = Observed {
-        nodes_certificate: Kept::Outdated,
+        node_certificates: SecretState::WrongCa,
         ..recorded.clone()
     };
     let mut renewed = Observed {
-        nodes_certificate: Kept::Due,
-        courier_certificate: Kept::Due,
-        token: None,
+        node_certificates: SecretState::RenewalDue,
+        client_certificate: SecretState::RenewalDue,
+        bootstrap_token: None,
         ..recorded.clone()
     };
     renewed.new_stamp_keys.push(Signed {
@@ -238,31 +240,31 @@ fn each_situation_has_its_steps() {
         signature: Vec::new(),
     });
     let mut paused = Observed {
-        due: None,
+        resources_to_apply: None,
         ..renewed.clone()
     };
     paused.cluster.spec.paused = true;
     let mut no_certificate = Observed {
-        shown: Shown::Missing("http".to_owned()),
+        serving_certificate: ServingCertificate::Missing("http".to_owned()),
         ..renewed.clone()
     };
     let tls = json!({"mode": "secret", "secretRef": {"name": "http"}});
     no_certificate.cluster.spec.tls = serde_json::from_value(tls).expect("TLS");
     let renewed_and_taken = Observed {
-        taken: vec!["Service demo".to_owned()],
+        name_conflicts: vec!["Service demo".to_owned()],
         ..renewed.clone()
     };
-    let courier_outdated = Observed {
-        courier_certificate: Kept::Outdated,
-        token: None,
+    let client_outdated = Observed {
+        client_certificate: SecretState::WrongCa,
+        bootstrap_token: None,
         ..recorded.clone()
     };
     let foreign = Observed {
-        authority: Kept::Foreign,
-        taken: vec!["Secret demo-ca".to_owned(), "Service demo".to_owned()],
-        ..observed()
+        ca_secret: SecretState::Unmanaged,
+        name_conflicts: vec!["Secret demo-ca".to_owned(), "Service demo".to_owned()],
+        ..starting_cluster()
     };
-    let mut invalid = observed();
+    let mut invalid = starting_cluster();
     invalid.cluster.spec.root_admins = vec!["platform".to_owned()];
     let situations = vec![
         ("empty", empty),
@@ -276,12 +278,12 @@ fn each_situation_has_its_steps() {
         ("to be restored, no stamp key", restoring_unsigned),
         ("to be restored, began empty", began_empty),
         ("no API keys", no_api_keys),
-        ("Secrets of another cluster", anothers),
-        ("CA gone before bootstrap", cut_off),
-        ("CA made, leaves of an earlier one", half_made),
+        ("Secrets of another cluster", other_cluster),
+        ("CA gone before bootstrap", ca_deleted),
+        ("CA made, leaves of an earlier one", ca_recreated),
         ("CA gone", authority_gone),
         ("CA of somebody else's making", another_authority),
-        ("courier of an earlier CA", courier_outdated),
+        ("courier of an earlier CA", client_outdated),
         ("certificates due, new stamp key", renewed),
         ("the same, and paused", paused),
         ("the same, without a certificate for clients", no_certificate),
@@ -291,51 +293,51 @@ fn each_situation_has_its_steps() {
     ];
     let lines: Vec<_> = situations
         .iter()
-        .map(|(name, observed)| format!("{name}: {}", outline(observed)))
+        .map(|(name, observed)| format!("{name}: {}", describe_plan(observed)))
         .collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn a_cluster_is_adopted_as_it_is_and_none_is_begun_in_its_name() {
-    let with = |answers| {
+fn adopted_cluster_is_never_bootstrapped_again() {
+    let plan_with = |statuses| {
         let mut observed = Observed {
             id: "cluster-0".to_owned(),
-            token: None,
-            answers,
-            ..observed()
+            bootstrap_token: None,
+            node_statuses: statuses,
+            ..starting_cluster()
         };
         observed.cluster.spec.adopt_cluster_id = Some("cluster-0".to_owned());
-        outline(&observed)
+        describe_plan(&observed)
     };
-    let starting = with(vec![None, Some(answer(None, None)), None]);
+    let starting = plan_with(vec![None, Some(node_status(None, None)), None]);
     assert!(starting.starts_with("apply 6 => Forming(\"Adopting\""), "{starting}");
-    let empty = with(vec![Some(answer(None, None)); 3]);
+    let empty = plan_with(vec![Some(node_status(None, None)); 3]);
     assert!(empty.starts_with("apply 6 => Stalled(\"NothingToAdopt\""), "{empty}");
-    let there = with(vec![Some(answer(None, Some("cluster-0"))); 3]);
-    assert!(there.starts_with("apply 6 => Exists"), "{there}");
+    let adopted = plan_with(vec![Some(node_status(None, Some("cluster-0"))); 3]);
+    assert!(adopted.starts_with("apply 6 => Exists"), "{adopted}");
 }
 
 #[test]
-fn the_objects_of_a_cluster() {
+fn child_resources_match_snapshot() {
     let issuer = TokenIssuer {
         issuer: "https://kubernetes.default.svc".to_owned(),
         jwks: r#"{"keys":[]}"#.to_owned(),
     };
-    let surroundings = Surroundings {
+    let inputs = ResourceInputs {
         token_issuer: Some(&issuer),
-        ..*SURROUNDINGS
+        ..*INPUTS
     };
-    insta::assert_yaml_snapshot!(children(&observed().cluster, &surroundings).expect("objects"));
+    insta::assert_yaml_snapshot!(desired_resources(&starting_cluster().cluster, &inputs).expect("objects"));
 }
 
 #[test]
-fn every_object_has_the_labels_and_annotations_of_the_spec_beside_its_own() {
-    let mut cluster = observed().cluster;
+fn spec_labels_and_annotations_reach_every_object() {
+    let mut cluster = starting_cluster().cluster;
     let given = json!({"labels": {"team": "platform"}, "annotations": {"mesh": "off"}});
     cluster.spec.metadata = serde_json::from_value(given).expect("labels and annotations");
     cluster.spec.service_account_annotations = [("role".to_owned(), "backups".to_owned())].into();
-    let objects = json!(children(&cluster, &SURROUNDINGS).expect("objects"));
+    let objects = json!(desired_resources(&cluster, &INPUTS).expect("objects"));
     let objects = objects.as_array().expect("a list");
     let pods = objects.iter().filter_map(|object| object.pointer("/spec/template"));
     let mut roles = 0;
@@ -350,15 +352,15 @@ fn every_object_has_the_labels_and_annotations_of_the_spec_beside_its_own() {
 }
 
 #[test]
-fn volumes_grow_during_a_restore() {
-    let mut observed = observed();
+fn volumes_grow_during_restore() {
+    let mut observed = starting_cluster();
     let from = json!({"source": {"url": "s3://backups/confman"}});
     observed.cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
     observed.cluster.spec.storage.size = "20Gi".to_owned();
     observed.claims[0] = Some(change::tests::claim("10Gi", Some("10Gi")));
     let plan = plan(&observed);
-    assert!(matches!(plan.standing, Standing::Forming("Restoring", _)), "{plan:?}");
-    let grow = Act::GrowVolume {
+    assert!(matches!(plan.phase, ClusterPhase::Forming("Restoring", _)), "{plan:?}");
+    let grow = Operation::GrowVolume {
         claim: "data-demo-0".to_owned(),
         size: "20Gi".to_owned(),
     };
@@ -367,19 +369,19 @@ fn volumes_grow_during_a_restore() {
 
 /// The cluster of [`observed`] with these fields in its spec, and its objects of `kind`.
 fn objects_with(fields: &Value, kind: &str) -> (ConfmanCluster, Vec<Value>) {
-    let mut cluster = observed().cluster;
+    let mut cluster = starting_cluster().cluster;
     let mut spec = json!(cluster.spec);
     for (name, value) in fields.as_object().expect("fields") {
         spec[name] = value.clone();
     }
     cluster.spec = serde_json::from_value(spec).expect("a spec");
-    let objects = children(&cluster, &SURROUNDINGS).expect("objects");
+    let objects = desired_resources(&cluster, &INPUTS).expect("objects");
     let objects = objects.iter().filter(|object| is_kind(object, kind));
     (cluster, objects.map(|object| json!(object)).collect())
 }
 
 #[test]
-fn both_services_declare_the_same_protocol_for_the_client_port() {
+fn both_services_declare_same_client_port_protocol() {
     for (fields, protocol) in [(json!({}), None), (json!({"tls": {"mode": "managed"}}), Some("https"))] {
         let (_, services) = objects_with(&fields, "Service");
         let ports = services
@@ -392,7 +394,7 @@ fn both_services_declare_the_same_protocol_for_the_client_port() {
 }
 
 #[test]
-fn a_public_issuer_is_asked_only_for_the_hosts_and_the_endpoint_is_one_of_them() {
+fn certificate_without_service_names_covers_only_hosts() {
     let hosts = json!(["*.example.com", "config.example.org"]);
     let settings =
         json!({"mode": "certManager", "issuerRef": {"name": "acme"}, "hosts": hosts, "includeServiceNames": false});
@@ -403,7 +405,7 @@ fn a_public_issuer_is_asked_only_for_the_hosts_and_the_endpoint_is_one_of_them()
 }
 
 #[test]
-fn the_tls_settings_of_a_pod_are_read_back_so_that_deferring_new_ones_restarts_nothing() {
+fn tls_settings_round_trip_through_pod_spec() {
     for settings in [
         Value::Null,
         json!({"mode": "managed"}),
@@ -411,13 +413,16 @@ fn the_tls_settings_of_a_pod_are_read_back_so_that_deferring_new_ones_restarts_n
         json!({"mode": "secret", "secretRef": {"name": "own"}}),
     ] {
         let (cluster, _) = objects_with(&json!({ "tls": settings }), "StatefulSet");
-        let pod = serde_json::from_value(pod(&cluster, &SURROUNDINGS)).expect("a pod");
-        assert_eq!(tls::of_pod(&pod, &Names::of(&cluster)), cluster.spec.tls);
+        let pod = serde_json::from_value(template_pod_spec(&cluster, &INPUTS)).expect("a pod");
+        assert_eq!(
+            tls::from_pod_spec(&pod, &ClusterNames::for_cluster(&cluster)),
+            cluster.spec.tls
+        );
     }
 }
 
 #[test]
-fn pods_opt_into_azure_workload_identity_if_a_container_has_no_credentials() {
+fn azure_backup_without_credentials_enables_workload_identity() {
     const LABEL: &str = "azure.workload.identity/use";
     let azure = json!({"url": "az://backups@account.blob.core.windows.net/confman"});
     let with_key = json!({"url": "az://backups/confman", "credentialsSecretRef": {"name": "key"}});
@@ -438,8 +443,8 @@ fn pods_opt_into_azure_workload_identity_if_a_container_has_no_credentials() {
 }
 
 /// The pods as the StatefulSet makes them.
-fn pod(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Value {
-    let objects = children(cluster, surroundings).expect("objects");
+fn template_pod_spec(cluster: &ConfmanCluster, inputs: &ResourceInputs<'_>) -> Value {
+    let objects = desired_resources(cluster, inputs).expect("objects");
     let mut sets = objects
         .iter()
         .filter_map(|object| object.data.get("spec")?.get("template"));
@@ -447,20 +452,20 @@ fn pod(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Value {
 }
 
 #[test]
-fn a_quota_lets_every_container_of_a_pod_in() {
-    let mut cluster = observed().cluster;
+fn every_container_has_resources_for_quotas() {
+    let mut cluster = starting_cluster().cluster;
     let resources = json!({"requests": {"cpu": "1"}, "limits": {"memory": "1Gi"}});
     cluster.spec.resources = serde_json::from_value(resources.clone()).expect("resources");
     cluster.spec.restore_from = serde_json::from_value(json!({"source": {"url": "s3://old"}})).expect("a place");
     let recovery = Recovery {
-        lost: "cluster-0".to_owned(),
+        lost_cluster_id: "cluster-0".to_owned(),
         pod: "demo-0".to_owned(),
     };
-    let surroundings = Surroundings {
-        recovered: Some((&recovery, "demo-0:8445")),
-        ..*SURROUNDINGS
+    let inputs = ResourceInputs {
+        recovery_source: Some((&recovery, "demo-0:8445")),
+        ..*INPUTS
     };
-    let pod = pod(&cluster, &surroundings);
+    let pod = template_pod_spec(&cluster, &inputs);
     let all = ["initContainers", "containers"].map(|list| pod[list].as_array().cloned().unwrap_or_default());
     let all = all.concat();
     assert_eq!(all.len(), 3);
@@ -470,12 +475,12 @@ fn a_quota_lets_every_container_of_a_pod_in() {
 }
 
 #[test]
-fn pods_ask_for_no_ids_where_kubernetes_chooses_them() {
-    let surroundings = Surroundings {
-        chooses_ids: true,
-        ..*SURROUNDINGS
+fn pod_sets_no_ids_when_platform_assigns_them() {
+    let inputs = ResourceInputs {
+        platform_assigns_ids: true,
+        ..*INPUTS
     };
-    let security = &pod(&observed().cluster, &surroundings)["securityContext"];
+    let security = &template_pod_spec(&starting_cluster().cluster, &inputs)["securityContext"];
     for id in ["runAsUser", "runAsGroup", "fsGroup"] {
         assert!(security.get(id).is_none(), "{security}");
     }
@@ -483,31 +488,31 @@ fn pods_ask_for_no_ids_where_kubernetes_chooses_them() {
 }
 
 #[test]
-fn images_are_pulled_with_the_secrets_of_the_spec() {
-    let mut cluster = observed().cluster;
-    assert!(pod(&cluster, &SURROUNDINGS).get("imagePullSecrets").is_none());
+fn pod_uses_image_pull_secrets_from_spec() {
+    let mut cluster = starting_cluster().cluster;
+    assert!(template_pod_spec(&cluster, &INPUTS).get("imagePullSecrets").is_none());
     let secrets = json!([{"name": "registry"}]);
     cluster.spec.image_pull_secrets = serde_json::from_value(secrets.clone()).expect("Secrets");
-    assert_eq!(pod(&cluster, &SURROUNDINGS)["imagePullSecrets"], secrets);
+    assert_eq!(template_pod_spec(&cluster, &INPUTS)["imagePullSecrets"], secrets);
 }
 
 #[test]
-fn a_pod_has_nothing_that_keeps_a_machine_from_being_drained() {
-    let mut cluster = observed().cluster;
+fn pod_has_no_empty_dir_that_blocks_drain() {
+    let mut cluster = starting_cluster().cluster;
     cluster.spec.auth = None;
-    let volumes = pod(&cluster, &SURROUNDINGS)["volumes"].to_string();
+    let volumes = template_pod_spec(&cluster, &INPUTS)["volumes"].to_string();
     assert!(!volumes.contains("emptyDir"), "{volumes}");
 }
 
 #[test]
-fn the_pod_of_a_restored_cluster_with_backups() {
-    let mut cluster = observed().cluster;
+fn pod_with_restore_and_backups_matches_snapshot() {
+    let mut cluster = starting_cluster().cluster;
     let backup = json!({"destination": {"url": "s3://backups/confman", "credentialsSecretRef": {"name": "bucket"}}});
     cluster.spec.backup = serde_json::from_value(backup).expect("backups");
     let from =
         json!({"source": {"url": "file:///backups", "claimName": "old"}, "clusterId": "cluster-0", "atIndex": 7});
     cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
-    let pod = pod(&cluster, &SURROUNDINGS);
+    let pod = template_pod_spec(&cluster, &INPUTS);
     insta::assert_yaml_snapshot!(
         json!({"containers": pod["containers"], "initContainers": pod["initContainers"],
         "volumes": pod["volumes"]})
@@ -515,27 +520,27 @@ fn the_pod_of_a_restored_cluster_with_backups() {
 }
 
 #[test]
-fn a_cluster_begins_with_the_identity_of_its_spec() {
-    let with = |url: &str| {
+fn bootstrap_uses_validated_identity_from_spec() {
+    let plan_with_issuer = |url: &str| {
         let mut observed = Observed {
-            answers: vec![Some(answer(None, None)); 3],
-            ..observed()
+            node_statuses: vec![Some(node_status(None, None)); 3],
+            ..starting_cluster()
         };
         let identity = json!({"issuers": [{"realm": "corp", "url": url, "audiences": ["confman"]}]});
         observed.cluster.spec.identity = serde_json::from_value(identity).expect("an identity");
         plan(&observed)
     };
-    let begun = with("https://login.example.com");
-    let Some(Step::Initialise(body)) = begun.steps.last() else {
-        unreachable!("{:?}", begun.steps);
+    let bootstrap = plan_with_issuer("https://login.example.com");
+    let Some(Step::Initialise(body)) = bootstrap.steps.last() else {
+        unreachable!("{:?}", bootstrap.steps);
     };
     let identity = &body.identity;
     assert_eq!(identity.issuers.len(), 1, "{identity:?}");
     assert_eq!(identity.issuers[0].realm, "corp");
 
-    let plain = with("http://login.example.com");
-    let Standing::Stalled(reason, message) = plain.standing else {
-        unreachable!("{:?}", plain.standing);
+    let plain = plan_with_issuer("http://login.example.com");
+    let ClusterPhase::Stalled(reason, message) = plain.phase else {
+        unreachable!("{:?}", plain.phase);
     };
     assert_eq!((plain.steps.len(), reason), (0, "InvalidSpec"));
     assert!(
@@ -545,30 +550,32 @@ fn a_cluster_begins_with_the_identity_of_its_spec() {
 }
 
 #[test]
-fn a_stalled_cluster_still_gets_service_account_signing_keys() {
+fn stalled_cluster_still_gets_service_account_keys() {
     let issuer = TokenIssuer {
         issuer: "https://issuer.example".to_owned(),
         jwks: "{}".to_owned(),
     };
-    let surroundings = Surroundings {
+    let inputs = ResourceInputs {
         token_issuer: Some(&issuer),
-        ..*SURROUNDINGS
+        ..*INPUTS
     };
     let applied = |stall: fn(&mut Observed)| {
-        let mut observed = observed();
-        observed.answers = vec![Some(answer(Some("1"), Some("cluster-1"))); 3];
-        observed.due = Some(children(&observed.cluster, &surroundings).expect("objects"));
+        let mut observed = starting_cluster();
+        observed.node_statuses = vec![Some(node_status(Some("1"), Some("cluster-1"))); 3];
+        observed.resources_to_apply = Some(desired_resources(&observed.cluster, &inputs).expect("objects"));
         stall(&mut observed);
-        let outline = outline(&observed);
+        let outline = describe_plan(&observed);
         assert!(outline.contains("Stalled"), "{outline}");
         outline.starts_with("apply 1 =>")
     };
-    assert!(applied(|observed| observed.authority = Kept::Missing));
+    assert!(applied(|observed| observed.ca_secret = SecretState::Missing));
     assert!(applied(
         |observed| observed.cluster.spec.root_admins = vec!["platform".to_owned()]
     ));
-    assert!(applied(|observed| observed.taken = vec!["Service demo".to_owned()]));
+    assert!(applied(
+        |observed| observed.name_conflicts = vec!["Service demo".to_owned()]
+    ));
     assert!(!applied(
-        |observed| observed.taken = vec!["ConfigMap demo-service-accounts".to_owned()]
+        |observed| observed.name_conflicts = vec!["ConfigMap demo-service-accounts".to_owned()]
     ));
 }

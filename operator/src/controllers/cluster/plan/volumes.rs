@@ -2,91 +2,104 @@
 
 use confman_api::internal::NodeStatus;
 
-use crate::controllers::cluster::model::{Act, Change, Observed};
+use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::controllers::cluster::resources::statefulset;
-use crate::names::Names;
+use crate::names::ClusterNames;
 
 /// Reason of the condition while volumes grow.
-const GROWING: &str = "VolumesGrow";
+const VOLUMES_GROW: &str = "VolumesGrow";
 /// Reason of the condition while volumes of no cluster yet are replaced.
-const RENEWING: &str = "VolumesRenewed";
+const VOLUMES_RENEWED: &str = "VolumesRenewed";
 
 /// Until there is a cluster its volumes are empty: those that were asked for otherwise than the spec does now are made anew.
-pub(crate) fn renew_unused(observed: &Observed) -> Option<Change> {
+pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
     let spec = &observed.cluster.spec;
     if spec.adopt_cluster_id.is_some() {
         return None;
     }
     let differs = |size: &str, class: Option<&String>| {
-        let wanted = (bytes(&spec.storage.size), spec.storage.storage_class_name.as_ref());
+        let desired = (
+            quantity_bytes(&spec.storage.size),
+            spec.storage.storage_class_name.as_ref(),
+        );
         // Where the spec names no class, Kubernetes writes down which one that is.
-        (bytes(size) - wanted.0).abs() >= 1.0 || (wanted.1.is_some() && class != wanted.1)
+        (quantity_bytes(size) - desired.0).abs() >= 1.0 || (desired.1.is_some() && class != desired.1)
     };
-    let template = observed.stateful_set.as_ref().and_then(statefulset::storage)?;
+    let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage)?;
     let message = "the volume claims are being recreated to match spec.storage".to_owned();
     if differs(&template.size, template.storage_class_name.as_ref()) {
-        return Some(Change::new(RENEWING, vec![Act::RemakeStatefulSet], message));
+        return Some(PendingChange::new(
+            VOLUMES_RENEWED,
+            vec![Operation::RecreateStatefulSet],
+            message,
+        ));
     }
-    let is_wrong = |ordinal: &usize| {
-        let is_fresh = |answer: &NodeStatus| answer.cluster_id.is_none();
+    let needs_recreation = |ordinal: &usize| {
+        let is_fresh = |status: &NodeStatus| status.cluster_id.is_none();
         observed.claims[*ordinal].as_ref().is_some_and(|claim| {
-            let is_empty = claim.capacity.is_none() || observed.answers[*ordinal].as_ref().is_some_and(is_fresh);
-            is_empty && differs(&claim.requested, claim.class.as_ref())
+            let is_empty = claim.capacity.is_none() || observed.node_statuses[*ordinal].as_ref().is_some_and(is_fresh);
+            is_empty && differs(&claim.requested, claim.storage_class.as_ref())
         })
     };
-    let wrong = (0..observed.nodes.len()).filter(is_wrong);
-    let acts: Vec<_> = wrong.filter_map(|ordinal| renew(observed, ordinal)).collect();
-    (!acts.is_empty()).then(|| Change::new(RENEWING, acts, message))
+    let mismatched = (0..observed.nodes.len()).filter(needs_recreation);
+    let operations: Vec<_> = mismatched
+        .filter_map(|ordinal| recreate_volume(observed, ordinal))
+        .collect();
+    (!operations.is_empty()).then(|| PendingChange::new(VOLUMES_RENEWED, operations, message))
 }
 
 /// Gives a node an empty volume; none while its pod is going, for the next one may have its volume already.
-pub(crate) fn renew(observed: &Observed, ordinal: usize) -> Option<Act> {
-    let names = Names::of(&observed.cluster);
-    let pod = observed.pods.get(ordinal)?.as_ref().filter(|pod| !pod.is_going)?;
-    Some(Act::RenewVolume {
+pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Operation> {
+    let names = ClusterNames::for_cluster(&observed.cluster);
+    let pod = observed.pods.get(ordinal)?.as_ref().filter(|pod| !pod.is_terminating)?;
+    Some(Operation::RenewVolume {
         pod: names.pod(ordinal),
         uid: pod.uid.clone(),
         claim: names.claim(ordinal),
-        stranger: None,
+        removed_node_id: None,
     })
 }
 
 /// Asks for what the spec wants: first for new volumes, then for those that are there.
-pub(crate) fn grow(observed: &Observed) -> Option<Change> {
-    let wanted = &observed.cluster.spec.storage.size;
-    let template = observed.stateful_set.as_ref().and_then(statefulset::storage);
-    if template.is_some_and(|template| bytes(&template.size) < bytes(wanted)) {
-        let message = format!("new volumes get {wanted}");
-        return Some(Change::new(GROWING, vec![Act::RemakeStatefulSet], message));
+pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
+    let desired = &observed.cluster.spec.storage.size;
+    let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage);
+    if template.is_some_and(|template| quantity_bytes(&template.size) < quantity_bytes(desired)) {
+        let message = format!("new volumes get {desired}");
+        return Some(PendingChange::new(
+            VOLUMES_GROW,
+            vec![Operation::RecreateStatefulSet],
+            message,
+        ));
     }
-    let names = Names::of(&observed.cluster);
+    let names = ClusterNames::for_cluster(&observed.cluster);
     let claims = observed.claims.iter().enumerate();
     let claims = claims.filter_map(|(ordinal, claim)| Some((names.claim(ordinal), claim.as_ref()?)));
-    let (mut acts, mut small) = (Vec::new(), Vec::new());
-    for (claim, seen) in claims {
+    let (mut operations, mut undersized) = (Vec::new(), Vec::new());
+    for (claim, observed_claim) in claims {
         // One without a volume cannot be changed.
-        let Some(capacity) = seen
+        let Some(capacity) = observed_claim
             .capacity
             .as_ref()
-            .filter(|capacity| bytes(capacity) < bytes(wanted))
+            .filter(|capacity| quantity_bytes(capacity) < quantity_bytes(desired))
         else {
             continue;
         };
-        small.push(format!("{claim} has {capacity}"));
-        if bytes(&seen.requested) < bytes(wanted) {
-            let size = wanted.clone();
-            acts.push(Act::GrowVolume { claim, size });
+        undersized.push(format!("{claim} has {capacity}"));
+        if quantity_bytes(&observed_claim.requested) < quantity_bytes(desired) {
+            let size = desired.clone();
+            operations.push(Operation::GrowVolume { claim, size });
         }
     }
-    if small.is_empty() {
+    if undersized.is_empty() {
         return None;
     }
-    let message = format!("volumes grow to {wanted}: {}", small.join(", "));
-    Some(Change::new(GROWING, acts, message))
+    let message = format!("volumes grow to {desired}: {}", undersized.join(", "));
+    Some(PendingChange::new(VOLUMES_GROW, operations, message))
 }
 
 /// A quantity in bytes; nothing that the schema lets through is beyond what is exact enough to compare.
-fn bytes(quantity: &str) -> f64 {
+fn quantity_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());
     let unit = &quantity[digits.len()..];
@@ -112,14 +125,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_compared_by_what_they_mean() {
+    fn quantities_compare_by_byte_value() {
         let ordered = [
             "900", "1k", "1Ki", "1M", "0.5Gi", "1G", "1024Mi", "1.5Gi", "10Gi", "1Ti",
         ];
         for pair in ordered.windows(2) {
-            assert!(bytes(pair[0]) < bytes(pair[1]), "{pair:?}");
+            assert!(quantity_bytes(pair[0]) < quantity_bytes(pair[1]), "{pair:?}");
         }
-        assert!((bytes("1Gi") - bytes("1024Mi")).abs() < 1.0);
-        assert!((bytes("1.1Gi") - bytes("1181116006400m")).abs() < 1.0);
+        assert!((quantity_bytes("1Gi") - quantity_bytes("1024Mi")).abs() < 1.0);
+        assert!((quantity_bytes("1.1Gi") - quantity_bytes("1181116006400m")).abs() < 1.0);
     }
 }

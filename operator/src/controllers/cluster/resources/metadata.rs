@@ -7,13 +7,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::Resource as _;
 use kube::api::{DynamicObject, ObjectMeta};
 
-use crate::names::Names;
+use crate::names::ClusterNames;
 
 /// Labels or annotations.
 pub(crate) type Labels = BTreeMap<String, String>;
 
 /// Metadata with nothing but a name.
-pub(super) fn named(name: &str) -> ObjectMeta {
+pub(super) fn metadata_with_name(name: &str) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),
         ..ObjectMeta::default()
@@ -21,7 +21,11 @@ pub(super) fn named(name: &str) -> ObjectMeta {
 }
 
 /// Adds what all have: Kubernetes namespace, labels, annotations, owner.
-pub(super) fn owned(cluster: &ConfmanCluster, names: &Names, mut object: DynamicObject) -> DynamicObject {
+pub(super) fn with_common_metadata(
+    cluster: &ConfmanCluster,
+    names: &ClusterNames,
+    mut object: DynamicObject,
+) -> DynamicObject {
     let metadata = &mut object.metadata;
     metadata.namespace = Some(names.namespace.clone());
     metadata.labels = Some(labels(cluster, names));
@@ -32,7 +36,7 @@ pub(super) fn owned(cluster: &ConfmanCluster, names: &Names, mut object: Dynamic
 }
 
 /// Labels that find the pods of a cluster; never changed.
-pub(super) fn selector_labels(names: &Names) -> Labels {
+pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     Labels::from([
         ("app.kubernetes.io/name".to_owned(), "confman".to_owned()),
         ("app.kubernetes.io/instance".to_owned(), names.cluster.clone()),
@@ -40,7 +44,7 @@ pub(super) fn selector_labels(names: &Names) -> Labels {
 }
 
 /// Selects the pods of a cluster.
-pub(super) fn selector(names: &Names) -> LabelSelector {
+pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     LabelSelector {
         match_labels: Some(selector_labels(names)),
         match_expressions: None,
@@ -48,7 +52,7 @@ pub(super) fn selector(names: &Names) -> LabelSelector {
 }
 
 /// Labels of every object of a cluster; ours override those of the spec.
-pub(crate) fn labels(cluster: &ConfmanCluster, names: &Names) -> Labels {
+pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
     labels.extend(selector_labels(names));
     labels.insert("app.kubernetes.io/component".to_owned(), "node".to_owned());

@@ -10,26 +10,26 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::convert::convert;
-use super::metadata::selector;
-use super::secrets::CLIENTS;
-use super::settings::{self, variable};
+use super::metadata::pod_selector;
+use super::secrets::SERVING_ENTRIES;
+use super::settings::{self, env_var};
 use super::tls;
-use crate::controllers::cluster::model::{STAMP_KEYS, Surroundings};
+use crate::controllers::cluster::model::{ResourceInputs, STAMP_KEYS_ENTRY};
 use crate::error::Error;
-use crate::names::{Names, has_recorded_id};
-use crate::node_client::courier::{CERTIFICATE, INTERNAL_PORT, KEY, PEER_PORT};
+use crate::names::{ClusterNames, has_recorded_id};
+use crate::node_client::clients::{CERTIFICATE_ENTRY, INTERNAL_PORT, KEY_ENTRY, PEER_PORT};
 
 /// Group that volumes are given to, so that nodes may write there whatever user their image names.
-const GROUP: i64 = 65_532;
+const FS_GROUP: i64 = 65_532;
 /// A node hands its leadership over and closes its databases well within this.
-const TERMINATION_GRACE_S: i64 = 30;
+const TERMINATION_GRACE_SECONDS: i64 = 30;
 /// How long a pod that has to end goes on serving: until every machine has heard that nobody shall ask it any more.
-const LINGER_S: i64 = 3;
+const PRE_STOP_SECONDS: i64 = 3;
 
 /// Variable of a node: id of its cluster.
-const CLUSTER_ID: &str = "CONFMAN_CLUSTER_ID";
+const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
 /// Entry of the Secret with sealing keys.
-pub(crate) const SEALING_KEYS: &str = "keys";
+pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 const DATA_DIR: &str = "/var/lib/confman";
 
 /// Name and number of a container port.
@@ -40,16 +40,20 @@ pub(super) const PEERS: Port = ("peers", PEER_PORT);
 pub(super) const METRICS: Port = ("metrics", 9090);
 pub(super) const PORTS: [Port; 4] = [HTTP, INTERNAL, PEERS, METRICS];
 
-pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> Result<PodSpec, Error> {
+pub(super) fn pod_spec(
+    cluster: &ConfmanCluster,
+    names: &ClusterNames,
+    inputs: &ResourceInputs<'_>,
+) -> Result<PodSpec, Error> {
     let pull_secrets = &cluster.spec.image_pull_secrets;
     let mut pod = PodSpec {
         service_account_name: Some(names.cluster.clone()),
         automount_service_account_token: Some(false),
         enable_service_links: Some(false),
-        termination_grace_period_seconds: Some(TERMINATION_GRACE_S),
+        termination_grace_period_seconds: Some(TERMINATION_GRACE_SECONDS),
         security_context: Some(PodSecurityContext {
             run_as_non_root: Some(true),
-            fs_group: (!surroundings.chooses_ids).then_some(GROUP),
+            fs_group: (!inputs.platform_assigns_ids).then_some(FS_GROUP),
             fs_group_change_policy: Some("OnRootMismatch".to_owned()),
             seccomp_profile: Some(SeccompProfile {
                 type_: "RuntimeDefault".to_owned(),
@@ -58,9 +62,9 @@ pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surrou
             ..PodSecurityContext::default()
         }),
         image_pull_secrets: convert(&(!pull_secrets.is_empty()).then_some(pull_secrets))?,
-        ..settings::placement(cluster, &selector(names))?
+        ..settings::placement(cluster, &pod_selector(names))?
     };
-    let mut node = container(cluster, names, surroundings.cluster_id);
+    let mut node = node_container(cluster, names, inputs.cluster_id);
     node.resources = convert(&cluster.spec.resources)?;
     for volume in config_volumes(cluster, names) {
         mount_config(&mut pod, &mut node, volume);
@@ -68,20 +72,31 @@ pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surrou
     add_backups(&mut pod, &mut node, cluster, names);
     if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
         // Like API keys they may come later.
-        let directory = mount_config(&mut pod, &mut node, secret_volume("sealing", optional(&secret.name)));
+        let directory = mount_config(
+            &mut pod,
+            &mut node,
+            secret_volume("sealing", optional_secret(&secret.name)),
+        );
         push(
             &mut node.env,
-            variable("CONFMAN_SEALING_KEYS", &format!("{directory}/{SEALING_KEYS}")),
+            env_var("CONFMAN_SEALING_KEYS", &format!("{directory}/{ENCRYPTION_KEYS_ENTRY}")),
         );
     }
     if let Some(volume) = tls_volume(cluster, names) {
         let directory = mount_config(&mut pod, &mut node, volume);
-        push(&mut node.env, variable("CONFMAN_HTTP_TLS_DIR", &directory));
+        push(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
     // The pod that peers reach at `address` recovers its volume before its node starts. Every pod has this for good: in the others it
     // moves away what they have of the lost cluster, also where a machine comes back with it much later.
-    if let Some((recovery, address)) = surroundings.recovered {
-        let arguments = ["recover", "--lost-cluster-id", &recovery.lost, "--once-at", address].map(str::to_owned);
+    if let Some((recovery, address)) = inputs.recovery_source {
+        let arguments = [
+            "recover",
+            "--lost-cluster-id",
+            &recovery.lost_cluster_id,
+            "--once-at",
+            address,
+        ]
+        .map(str::to_owned);
         push(
             &mut pod.init_containers,
             init_container(&node, "recover", arguments.into()),
@@ -91,7 +106,7 @@ pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surrou
     Ok(pod)
 }
 
-fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Container {
+fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str) -> Container {
     let probe = |path: &str, period_seconds, timeout_seconds, failure_threshold| Probe {
         http_get: Some(HTTPGetAction {
             path: Some(path.to_owned()),
@@ -121,7 +136,9 @@ fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Conta
         readiness_probe: Some(probe("/health/ready", 2, Some(2), None)),
         lifecycle: Some(Lifecycle {
             pre_stop: Some(LifecycleHandler {
-                sleep: Some(SleepAction { seconds: LINGER_S }),
+                sleep: Some(SleepAction {
+                    seconds: PRE_STOP_SECONDS,
+                }),
                 ..LifecycleHandler::default()
             }),
             ..Lifecycle::default()
@@ -140,7 +157,7 @@ fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Conta
     }
 }
 
-fn environment(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Vec<EnvVar> {
+fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str) -> Vec<EnvVar> {
     let mut variables = vec![EnvVar {
         name: "POD_NAME".to_owned(),
         value: None,
@@ -159,7 +176,7 @@ fn environment(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Vec
     );
     let fixed = [
         ("CONFMAN_ADVERTISE", host.as_str()),
-        (CLUSTER_ID, cluster_id),
+        (CLUSTER_ID_VARIABLE, cluster_id),
         ("CONFMAN_DATA_DIR", DATA_DIR),
         ("CONFMAN_TLS_DIR", "/etc/confman/tls"),
         ("CONFMAN_WEBHOOK_SECRETS_DIR", "/etc/confman/webhooks"),
@@ -168,23 +185,23 @@ fn environment(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Vec
         ("CONFMAN_BOOTSTRAP_TOKEN_FILE", "/etc/confman/bootstrap/token"),
         ("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", "/etc/confman/service-accounts"),
     ];
-    variables.extend(fixed.map(|(name, value)| variable(name, &value)));
+    variables.extend(fixed.map(|(name, value)| env_var(name, &value)));
     variables.extend(settings::environment(&cluster.spec));
     variables
 }
 
 /// The volumes that every node has.
-fn config_volumes(cluster: &ConfmanCluster, names: &Names) -> [Volume; 5] {
+fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5] {
     let auth = cluster.spec.auth.as_ref();
     let keys = auth.and_then(|auth| auth.api_keys_secret_ref.as_ref());
     // A Secret that comes later is mounted later: nodes read the folder again when it changes. Never an emptyDir: `kubectl drain`
     // refuses to evict a pod that has one.
     let api_keys = keys.map_or_else(|| names.api_keys_secret(), |keys| keys.name.clone());
     [
-        secret_volume("tls", required(&names.nodes_secret())),
-        secret_volume("webhooks", optional(&names.webhooks_secret())),
-        secret_volume("api-keys", optional(&api_keys)),
-        secret_volume("bootstrap", optional(&names.bootstrap_secret())),
+        secret_volume("tls", required_secret(&names.nodes_secret())),
+        secret_volume("webhooks", optional_secret(&names.webhooks_secret())),
+        secret_volume("api-keys", optional_secret(&api_keys)),
+        secret_volume("bootstrap", optional_secret(&names.bootstrap_secret())),
         Volume {
             name: "service-accounts".to_owned(),
             config_map: Some(ConfigMapVolumeSource {
@@ -198,26 +215,26 @@ fn config_volumes(cluster: &ConfmanCluster, names: &Names) -> [Volume; 5] {
 }
 
 /// The certificate that clients see.
-fn tls_volume(cluster: &ConfmanCluster, names: &Names) -> Option<Volume> {
+fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> {
     let tls = cluster.spec.tls.as_ref()?;
     let [certificate, key] = match tls.mode {
-        TlsMode::Managed => CLIENTS,
-        TlsMode::Secret | TlsMode::CertManager => [CERTIFICATE, KEY],
+        TlsMode::Managed => SERVING_ENTRIES,
+        TlsMode::Secret | TlsMode::CertManager => [CERTIFICATE_ENTRY, KEY_ENTRY],
     };
-    let items = [(certificate, CERTIFICATE), (key, KEY)].map(|(key, path)| KeyToPath {
+    let items = [(certificate, CERTIFICATE_ENTRY), (key, KEY_ENTRY)].map(|(key, path)| KeyToPath {
         key: key.to_owned(),
         path: path.to_owned(),
         mode: None,
     });
     let source = SecretVolumeSource {
         items: Some(items.into()),
-        ..required(&tls::secret_name(tls, names))
+        ..required_secret(&tls::secret_name(tls, names))
     };
-    Some(secret_volume(tls::VOLUME, source))
+    Some(secret_volume(tls::VOLUME_NAME, source))
 }
 
 /// Adds what the spec says of backups and of a restore.
-fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &Names) {
+fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &ClusterNames) {
     // Once the cluster exists there is nothing to restore, and its pods must start without the backup.
     let exists = has_recorded_id(cluster);
     let restore = cluster.spec.restore_from.as_ref().filter(|_| !exists);
@@ -226,9 +243,9 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
     let backup = cluster.spec.backup.as_ref();
     if let Some(backup) = backup {
         node.env.get_or_insert_default().extend([
-            variable("CONFMAN_BACKUP_URL", &backup.destination.url),
-            variable("CONFMAN_BACKUP_INTERVAL_SECONDS", &backup.interval_seconds),
-            variable("CONFMAN_BACKUP_KEEP", &backup.keep),
+            env_var("CONFMAN_BACKUP_URL", &backup.destination.url),
+            env_var("CONFMAN_BACKUP_INTERVAL_SECONDS", &backup.interval_seconds),
+            env_var("CONFMAN_BACKUP_KEEP", &backup.keep),
         ]);
         mount_backups(pod, node, &backup.destination, "backups");
     }
@@ -242,7 +259,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
 }
 
 /// Makes the volume of the first node, once: every pod has it, and it does nothing in the others, nor later.
-fn restore_container(node: &Container, restore: &RestoreFrom, names: &Names) -> Container {
+fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNames) -> Container {
     let mut arguments = vec!["restore".to_owned()];
     for (option, value) in [
         ("--once-at", Some(format!("{}:{PEER_PORT}", names.host(0)))),
@@ -254,9 +271,12 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &Names) -> 
     }
     let mut container = init_container(node, "restore", arguments);
     container.env.get_or_insert_default().extend([
-        variable("CONFMAN_BACKUP_URL", &restore.source.url),
+        env_var("CONFMAN_BACKUP_URL", &restore.source.url),
         // Beside the token: those who sign where the backup is from may not sign here.
-        variable("CONFMAN_STAMP_KEYS", &format!("/etc/confman/bootstrap/{STAMP_KEYS}")),
+        env_var(
+            "CONFMAN_STAMP_KEYS",
+            &format!("/etc/confman/bootstrap/{STAMP_KEYS_ENTRY}"),
+        ),
     ]);
     container
 }
@@ -277,8 +297,8 @@ fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Conta
 }
 
 /// Gives `container` the credentials of `place`, or its claim as the volume `name`.
-fn mount_backups(pod: &mut PodSpec, container: &mut Container, place: &BackupPlace, name: &str) {
-    if let Some(secret) = &place.credentials_secret_ref {
+fn mount_backups(pod: &mut PodSpec, container: &mut Container, location: &BackupPlace, name: &str) {
+    if let Some(secret) = &location.credentials_secret_ref {
         container.env_from = Some(vec![EnvFromSource {
             secret_ref: Some(SecretEnvSource {
                 name: secret.name.clone(),
@@ -287,8 +307,8 @@ fn mount_backups(pod: &mut PodSpec, container: &mut Container, place: &BackupPla
             ..EnvFromSource::default()
         }]);
     }
-    if let Some(claim) = &place.claim_name {
-        let directory = place.url.trim_start_matches("file://");
+    if let Some(claim) = &location.claim_name {
+        let directory = location.url.trim_start_matches("file://");
         push(&mut container.volume_mounts, volume_mount(name, directory));
         let volume = Volume {
             name: name.to_owned(),
@@ -333,17 +353,17 @@ fn secret_volume(name: &str, source: SecretVolumeSource) -> Volume {
     }
 }
 
-fn required(secret: &str) -> SecretVolumeSource {
+fn required_secret(secret: &str) -> SecretVolumeSource {
     SecretVolumeSource {
         secret_name: Some(secret.to_owned()),
         ..SecretVolumeSource::default()
     }
 }
 
-fn optional(secret: &str) -> SecretVolumeSource {
+fn optional_secret(secret: &str) -> SecretVolumeSource {
     SecretVolumeSource {
         optional: Some(true),
-        ..required(secret)
+        ..required_secret(secret)
     }
 }
 
@@ -352,9 +372,12 @@ fn push<T>(list: &mut Option<Vec<T>>, item: T) {
 }
 
 /// Id of the cluster that the node in such a pod is of.
-pub(crate) fn cluster_of(pod: &PodSpec) -> Option<String> {
+pub(crate) fn cluster_id_from_pod(pod: &PodSpec) -> Option<String> {
     let mut variables = pod.containers.first()?.env.iter().flatten();
-    variables.find(|variable| variable.name == CLUSTER_ID)?.value.clone()
+    variables
+        .find(|variable| variable.name == CLUSTER_ID_VARIABLE)?
+        .value
+        .clone()
 }
 
 #[cfg(test)]
@@ -364,13 +387,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_claim_that_is_restored_from_and_backed_up_to_is_one_volume() {
-        let place = json!({"url": "file:///backups", "claimName": "shared"});
-        let spec = json!({"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": place}, "restoreFrom": {"source": place}});
+    fn shared_restore_and_backup_claim_is_one_volume() {
+        let location = json!({"url": "file:///backups", "claimName": "shared"});
+        let spec = json!({"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": location}, "restoreFrom": {"source": location}});
         let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
         let mut pod = PodSpec::default();
         let mut node = Container::default();
-        add_backups(&mut pod, &mut node, &cluster, &Names::of(&cluster));
+        add_backups(&mut pod, &mut node, &cluster, &ClusterNames::for_cluster(&cluster));
         pod.containers.push(node);
         let pod = json!(pod);
         assert_eq!(

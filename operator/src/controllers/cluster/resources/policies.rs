@@ -7,16 +7,16 @@ use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec}
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::metadata::{named, selector};
+use super::metadata::{metadata_with_name, pod_selector};
 use super::pod::{HTTP, INTERNAL, METRICS, PEERS, Port};
-use crate::names::Names;
+use crate::names::ClusterNames;
 
-pub(super) fn disruption_budget(names: &Names) -> PodDisruptionBudget {
+pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
     PodDisruptionBudget {
-        metadata: named(&names.cluster),
+        metadata: metadata_with_name(&names.cluster),
         spec: Some(PodDisruptionBudgetSpec {
             max_unavailable: Some(IntOrString::Int(1)),
-            selector: Some(selector(names)),
+            selector: Some(pod_selector(names)),
             ..PodDisruptionBudgetSpec::default()
         }),
         status: None,
@@ -24,9 +24,9 @@ pub(super) fn disruption_budget(names: &Names) -> PodDisruptionBudget {
 }
 
 /// Clients and Prometheus come from anywhere; peers are pods of this cluster, and the courier is the operator.
-pub(super) fn network_policy(names: &Names, operator_namespace: &str) -> NetworkPolicy {
+pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> NetworkPolicy {
     let peers = NetworkPolicyPeer {
-        pod_selector: Some(selector(names)),
+        pod_selector: Some(pod_selector(names)),
         ..NetworkPolicyPeer::default()
     };
     let operator = NetworkPolicyPeer {
@@ -37,21 +37,21 @@ pub(super) fn network_policy(names: &Names, operator_namespace: &str) -> Network
         ..NetworkPolicyPeer::default()
     };
     NetworkPolicy {
-        metadata: named(&names.cluster),
+        metadata: metadata_with_name(&names.cluster),
         spec: Some(NetworkPolicySpec {
-            pod_selector: Some(selector(names)),
+            pod_selector: Some(pod_selector(names)),
             policy_types: Some(vec!["Ingress".to_owned()]),
             ingress: Some(vec![
-                allow(&[HTTP, METRICS], None),
-                allow(&[PEERS], Some(peers)),
-                allow(&[INTERNAL], Some(operator)),
+                ingress_rule(&[HTTP, METRICS], None),
+                ingress_rule(&[PEERS], Some(peers)),
+                ingress_rule(&[INTERNAL], Some(operator)),
             ]),
             egress: None,
         }),
     }
 }
 
-fn allow(ports: &[Port], from: Option<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
+fn ingress_rule(ports: &[Port], from: Option<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
     let tcp = |&(_, port): &Port| NetworkPolicyPort {
         port: Some(IntOrString::Int(port.into())),
         protocol: Some("TCP".to_owned()),

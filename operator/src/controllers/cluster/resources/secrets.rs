@@ -8,20 +8,20 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
 
 use crate::certificates::{Authority, CertificateError};
-use crate::controllers::cluster::model::{CLUSTER_ID, Kept};
-use crate::node_client::courier::{CA, CERTIFICATE, KEY, NodeAddress};
+use crate::controllers::cluster::model::{CLUSTER_ID_ANNOTATION, SecretState};
+use crate::node_client::clients::{CA_ENTRY, CERTIFICATE_ENTRY, KEY_ENTRY, NodeAddress};
 
 /// Annotation of the Secrets: when the leaves in them are made again.
-pub(crate) const RENEW_AT: &str = "confman.io/renew-at";
+pub(crate) const RENEW_AT_ANNOTATION: &str = "confman.io/renew-at";
 /// Annotation of the Secret of the nodes: the names in the leaf that clients see.
-pub(crate) const HOSTS: &str = "confman.io/hosts";
+pub(crate) const HOSTS_ANNOTATION: &str = "confman.io/hosts";
 /// Entries of the Secret of the nodes: certificate and key that clients see.
-pub(crate) const CLIENTS: [&str; 2] = ["http.crt", "http.key"];
-const LIFE: Duration = Duration::from_hours(24);
+pub(crate) const SERVING_ENTRIES: [&str; 2] = ["http.crt", "http.key"];
+const CERTIFICATE_TTL: Duration = Duration::from_hours(24);
 const RENEW_AFTER: Duration = Duration::from_hours(8);
 
 /// What the leaves in a Secret have to be for.
-pub(crate) struct For<'a> {
+pub(crate) struct CertificateSubjects<'a> {
     /// The cluster.
     pub cluster_id: &'a str,
     /// The nodes that have one.
@@ -34,77 +34,90 @@ pub(crate) struct For<'a> {
 type Entries = Vec<(String, String)>;
 
 /// Files of the node in `pod`, as `CONFMAN_TLS_NAME` has them.
-fn files(pod: &str) -> [String; 2] {
+fn entry_names(pod: &str) -> [String; 2] {
     [format!("{pod}.crt"), format!("{pod}.key")]
 }
 
 /// What the Secret of the nodes holds: the CA, for each node a leaf for where its peers reach it, and one for `hosts`, if there
 /// are any, which all of them show to clients. That one says of nobody what they are: it opens no port of ours.
-pub(crate) fn of_nodes(
+pub(crate) fn issue_node_entries(
     authority: &Authority,
     cluster_id: &ClusterId,
     nodes: &[NodeAddress],
     hosts: &[String],
 ) -> Result<Entries, CertificateError> {
-    let mut entries = vec![(CA.to_owned(), authority.certificate_pem().to_owned())];
+    let mut entries = vec![(CA_ENTRY.to_owned(), authority.certificate_pem().to_owned())];
     let uri = format!("spiffe://confman.io/{cluster_id}/node");
     for NodeAddress { pod, peer_address, .. } in nodes {
         let host = peer_address
             .rsplit_once(':')
             .map_or(peer_address.as_str(), |(host, _)| host);
-        let leaf = authority.leaf(pod, &[host.trim_matches(['[', ']']).to_owned()], Some(&uri), LIFE)?;
-        let [certificate, key] = files(pod);
+        let leaf = authority.issue_leaf(
+            pod,
+            &[host.trim_matches(['[', ']']).to_owned()],
+            Some(&uri),
+            CERTIFICATE_TTL,
+        )?;
+        let [certificate, key] = entry_names(pod);
         entries.extend([(certificate, leaf.certificate_pem), (key, leaf.key_pem)]);
     }
     if let Some(first) = hosts.first() {
-        let leaf = authority.leaf(first, hosts, None, LIFE)?;
-        let [certificate, key] = CLIENTS.map(str::to_owned);
+        let leaf = authority.issue_leaf(first, hosts, None, CERTIFICATE_TTL)?;
+        let [certificate, key] = SERVING_ENTRIES.map(str::to_owned);
         entries.extend([(certificate, leaf.certificate_pem), (key, leaf.key_pem)]);
     }
     Ok(entries)
 }
 
 /// What the Secret of the courier holds.
-pub(crate) fn of_courier(authority: &Authority, cluster_id: &ClusterId) -> Result<Entries, CertificateError> {
+pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId) -> Result<Entries, CertificateError> {
     let uri = format!("spiffe://confman.io/{cluster_id}/courier");
-    let leaf = authority.leaf("confman-courier", &[], Some(&uri), LIFE)?;
+    let leaf = authority.issue_leaf("confman-courier", &[], Some(&uri), CERTIFICATE_TTL)?;
     Ok(vec![
-        (CA.to_owned(), authority.certificate_pem().to_owned()),
-        (CERTIFICATE.to_owned(), leaf.certificate_pem),
-        (KEY.to_owned(), leaf.key_pem),
+        (CA_ENTRY.to_owned(), authority.certificate_pem().to_owned()),
+        (CERTIFICATE_ENTRY.to_owned(), leaf.certificate_pem),
+        (KEY_ENTRY.to_owned(), leaf.key_pem),
     ])
 }
 
-/// Value of [`RENEW_AT`] for leaves that are made now.
-pub(crate) fn renew_at() -> String {
+/// Value of [`RENEW_AT_ANNOTATION`] for leaves that are made now.
+pub(crate) fn next_renewal_time() -> String {
     (jiff::Timestamp::now() + RENEW_AFTER).to_string()
 }
 
-/// Value of [`HOSTS`] for a leaf with these names.
-pub(crate) fn named(hosts: &[String]) -> String {
+/// Value of [`HOSTS_ANNOTATION`] for a leaf with these names.
+pub(crate) fn hosts_annotation(hosts: &[String]) -> String {
     hosts.join(",")
 }
 
-fn is_due(secret: &Secret, wanted: &For<'_>) -> bool {
+fn is_renewal_due(secret: &Secret, subjects: &CertificateSubjects<'_>) -> bool {
     let annotation = |name| secret.annotations().get(name).map_or("", String::as_str);
-    let renew_at = annotation(RENEW_AT).parse::<jiff::Timestamp>().ok();
+    let renew_at = annotation(RENEW_AT_ANNOTATION).parse::<jiff::Timestamp>().ok();
     let now = jiff::Timestamp::now();
     let has = |entry: &String| secret.data.as_ref().is_some_and(|data| data.contains_key(entry));
     // Leaves that are to last longer than any were made by a clock that was ahead, and may not be valid yet.
     renew_at.is_none_or(|at| at <= now || at > now + RENEW_AFTER)
-        || annotation(CLUSTER_ID) != wanted.cluster_id
-        || annotation(HOSTS) != named(wanted.hosts)
-        || !wanted
+        || annotation(CLUSTER_ID_ANNOTATION) != subjects.cluster_id
+        || annotation(HOSTS_ANNOTATION) != hosts_annotation(subjects.hosts)
+        || !subjects
             .nodes
             .iter()
-            .flat_map(|node| files(&node.pod))
+            .flat_map(|node| entry_names(&node.pod))
             .all(|entry| has(&entry))
 }
 
 /// `kept`, but due where the leaves in `secret` are to be made again, or are not for what is `wanted`.
-pub(crate) fn with_renewal(kept: Kept, secret: Option<&Secret>, wanted: &For<'_>) -> Kept {
-    let is_due = secret.is_some_and(|secret| is_due(secret, wanted));
-    if kept == Kept::Ours && is_due { Kept::Due } else { kept }
+pub(crate) fn check_renewal(
+    state: SecretState,
+    secret: Option<&Secret>,
+    subjects: &CertificateSubjects<'_>,
+) -> SecretState {
+    let is_due = secret.is_some_and(|secret| is_renewal_due(secret, subjects));
+    if state == SecretState::Current && is_due {
+        SecretState::RenewalDue
+    } else {
+        state
+    }
 }
 
 #[cfg(test)]
@@ -112,46 +125,56 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::node_client::courier::parse_elsewhere;
+    use crate::node_client::clients::parse_address_override;
 
     #[test]
-    fn leaves_are_made_again_in_time_and_for_nodes_that_have_none() {
-        let nodes = parse_elsewhere("apps/demo=https://a:1|a:2,https://b:1|b:2")
+    fn certificates_are_renewed_when_due_or_incomplete() {
+        let nodes = parse_address_override("apps/demo=https://a:1|a:2,https://b:1|b:2")
             .expect("addresses")
             .nodes;
         let secret = |renew_at: &str, entries: &[&str]| {
             let data: serde_json::Map<_, _> = entries.iter().map(|name| ((*name).to_owned(), json!(""))).collect();
-            let secret = json!({"metadata": {"annotations": {RENEW_AT: renew_at, CLUSTER_ID: "one"}}, "data": data});
+            let secret = json!({"metadata": {"annotations": {RENEW_AT_ANNOTATION: renew_at, CLUSTER_ID_ANNOTATION: "one"}}, "data": data});
             serde_json::from_value::<Secret>(secret).expect("a Secret")
         };
-        let wanted = |cluster_id, hosts| For {
+        let subjects = |cluster_id, hosts| CertificateSubjects {
             cluster_id,
             nodes: &nodes,
             hosts,
         };
-        let ahead = (jiff::Timestamp::now() + LIFE + RENEW_AFTER).to_string();
+        let ahead = (jiff::Timestamp::now() + CERTIFICATE_TTL + RENEW_AFTER).to_string();
         let all = ["demo-0.crt", "demo-0.key", "demo-1.crt", "demo-1.key"];
         for (renew_at, entries, expected) in [
-            (renew_at().as_str(), &all[..], Kept::Ours),
-            ("2020-01-01T00:00:00Z", &all[..], Kept::Due),
-            ("", &all[..], Kept::Due),
+            (next_renewal_time().as_str(), &all[..], SecretState::Current),
+            ("2020-01-01T00:00:00Z", &all[..], SecretState::RenewalDue),
+            ("", &all[..], SecretState::RenewalDue),
             // Made by a clock that was ahead: they may not be valid yet.
-            (ahead.as_str(), &all[..], Kept::Due),
-            (renew_at().as_str(), &all[..2], Kept::Due),
+            (ahead.as_str(), &all[..], SecretState::RenewalDue),
+            (next_renewal_time().as_str(), &all[..2], SecretState::RenewalDue),
         ] {
-            let found = with_renewal(Kept::Ours, Some(&secret(renew_at, entries)), &wanted("one", &[]));
+            let found = check_renewal(
+                SecretState::Current,
+                Some(&secret(renew_at, entries)),
+                &subjects("one", &[]),
+            );
             assert_eq!(found, expected, "{renew_at} {entries:?}");
         }
-        let present = secret(&renew_at(), &all);
-        let shown = ["demo".to_owned()];
-        for other in [wanted("one", &shown), wanted("two", &[])] {
-            assert_eq!(with_renewal(Kept::Ours, Some(&present), &other), Kept::Due);
+        let present = secret(&next_renewal_time(), &all);
+        let serving_hosts = ["demo".to_owned()];
+        for other in [subjects("one", &serving_hosts), subjects("two", &[])] {
+            assert_eq!(
+                check_renewal(SecretState::Current, Some(&present), &other),
+                SecretState::RenewalDue
+            );
         }
-        let wanted = wanted("one", &[]);
-        assert_eq!(with_renewal(Kept::Missing, None, &wanted), Kept::Missing);
+        let subjects = subjects("one", &[]);
         assert_eq!(
-            with_renewal(Kept::Outdated, Some(&secret("", &[])), &wanted),
-            Kept::Outdated
+            check_renewal(SecretState::Missing, None, &subjects),
+            SecretState::Missing
+        );
+        assert_eq!(
+            check_renewal(SecretState::WrongCa, Some(&secret("", &[])), &subjects),
+            SecretState::WrongCa
         );
     }
 }

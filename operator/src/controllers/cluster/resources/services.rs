@@ -4,32 +4,32 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::metadata::{named, selector_labels};
+use super::metadata::{metadata_with_name, selector_labels};
 use super::pod::{HTTP, PORTS, Port};
 use super::tls;
-use crate::names::Names;
+use crate::names::ClusterNames;
 
 /// Names of pods that are not ready resolve too: they must find each other to become so.
-pub(super) fn peers_service(cluster: &ConfmanCluster, names: &Names) -> Service {
+pub(super) fn peers_service(cluster: &ConfmanCluster, names: &ClusterNames) -> Service {
     Service {
-        metadata: named(&names.peers_service()),
+        metadata: metadata_with_name(&names.peers_service()),
         spec: Some(ServiceSpec {
             cluster_ip: Some("None".to_owned()),
             publish_not_ready_addresses: Some(true),
             selector: Some(selector_labels(names)),
-            ports: Some(PORTS.map(|each| port(cluster, each)).into()),
+            ports: Some(PORTS.map(|each| service_port(cluster, each)).into()),
             ..ServiceSpec::default()
         }),
         status: None,
     }
 }
 
-pub(super) fn client_service(cluster: &ConfmanCluster, names: &Names) -> Service {
+pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames) -> Service {
     Service {
-        metadata: named(&names.cluster),
+        metadata: metadata_with_name(&names.cluster),
         spec: Some(ServiceSpec {
             selector: Some(selector_labels(names)),
-            ports: Some(vec![port(cluster, HTTP)]),
+            ports: Some(vec![service_port(cluster, HTTP)]),
             ..ServiceSpec::default()
         }),
         status: None,
@@ -37,7 +37,7 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &Names) -> Service
 }
 
 /// Both Services must declare the same protocol for a port: Istio picks either, and takes the name `http` for plain HTTP.
-fn port(cluster: &ConfmanCluster, (name, port): Port) -> ServicePort {
+fn service_port(cluster: &ConfmanCluster, (name, port): Port) -> ServicePort {
     let is_https = name == HTTP.0 && cluster.spec.tls.is_some();
     ServicePort {
         app_protocol: is_https.then(|| tls::scheme(cluster).to_owned()),

@@ -18,11 +18,11 @@ use super::convert::convert;
 use crate::error::Error;
 
 /// Annotation of a pod: digest of the settings that it was made with.
-pub(crate) const SETTINGS: &str = "confman.io/settings";
+pub(crate) const SETTINGS_ANNOTATION: &str = "confman.io/settings";
 /// Label that tells machines apart.
-const HOST: &str = "kubernetes.io/hostname";
+const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 /// Fields of the spec that no pod depends on.
-const OUTSIDE: [&str; 12] = [
+const NON_POD_FIELDS: [&str; 12] = [
     "replicas",
     "rootAdmins",
     "defaults",
@@ -37,27 +37,27 @@ const OUTSIDE: [&str; 12] = [
     "serviceAccountAnnotations",
 ];
 /// Fields of `tls` that only certificates depend on, which nodes take up while they run.
-const OUTSIDE_OF_TLS: [&str; 3] = ["hosts", "issuerRef", "includeServiceNames"];
+const NON_POD_TLS_FIELDS: [&str; 3] = ["hosts", "issuerRef", "includeServiceNames"];
 
 /// Digest of everything in the spec that pods are made from.
 pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     let mut settings = json!(spec);
-    let leave_out = |settings: Option<&mut Value>, outside: &[&str]| {
+    let leave_out = |settings: Option<&mut Value>, excluded: &[&str]| {
         if let Some(fields) = settings.and_then(Value::as_object_mut) {
-            fields.retain(|name, _| !outside.contains(&name.as_str()));
+            fields.retain(|name, _| !excluded.contains(&name.as_str()));
         }
     };
-    leave_out(settings.get_mut("tls"), &OUTSIDE_OF_TLS);
-    leave_out(Some(&mut settings), &OUTSIDE);
+    leave_out(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
+    leave_out(Some(&mut settings), &NON_POD_FIELDS);
     // The key order must not depend on the features of serde_json.
     settings.sort_all_objects();
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
 
 /// Whether the pod template of `set` was made from `spec`.
-pub(crate) fn are_applied(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
+pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|set| set.template.metadata.as_ref());
-    template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS)) == Some(&digest(spec))
+    template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS_ANNOTATION)) == Some(&digest(spec))
 }
 
 /// Variables of the node's program that the spec sets; each unset one has the program's own default.
@@ -94,51 +94,52 @@ pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
             "CONFMAN_MAX_WATCHES_PER_PRINCIPAL",
             number(limits.max_watches_per_principal),
         ),
-        ("CONFMAN_TRUSTED_PROXIES", list(&network.trusted_proxies)),
+        ("CONFMAN_TRUSTED_PROXIES", comma_separated(&network.trusted_proxies)),
         ("CONFMAN_SERVICE_ACCOUNT_KEY_DISCOVERY", discovery.map(str::to_owned)),
-        ("CONFMAN_WEBHOOK_ALLOW", list(&webhooks.allow)),
-        ("CONFMAN_WEBHOOK_OWN_NETWORKS", list(&webhooks.own_networks)),
+        ("CONFMAN_WEBHOOK_ALLOW", comma_separated(&webhooks.allow)),
+        ("CONFMAN_WEBHOOK_OWN_NETWORKS", comma_separated(&webhooks.own_networks)),
         ("CONFMAN_CONSOLE_URL", network.console_url.clone()),
         ("CONFMAN_LOG", observability.log),
     ];
     let set = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
-    let set = set.map(|(name, value)| variable(name, &value));
-    let set = set.chain(observability.tracing.iter().flat_map(tracing));
-    set.chain(network.egress_proxy.iter().flat_map(egress_proxy)).collect()
+    let set = set.map(|(name, value)| env_var(name, &value));
+    let set = set.chain(observability.tracing.iter().flat_map(tracing_variables));
+    set.chain(network.egress_proxy.iter().flat_map(egress_proxy_variables))
+        .collect()
 }
 
-fn list(items: &[String]) -> Option<String> {
+fn comma_separated(items: &[String]) -> Option<String> {
     (!items.is_empty()).then(|| items.join(","))
 }
 
-fn egress_proxy(proxy: &EgressProxy) -> Vec<EnvVar> {
-    let mut variables = vec![variable("CONFMAN_EGRESS_PROXY", &proxy.url)];
+fn egress_proxy_variables(proxy: &EgressProxy) -> Vec<EnvVar> {
+    let mut variables = vec![env_var("CONFMAN_EGRESS_PROXY", &proxy.url)];
     for (name, items) in [
         ("CONFMAN_EGRESS_NO_PROXY", &proxy.no_proxy),
         ("CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS", &proxy.webhook_hosts),
     ] {
-        variables.extend(list(items).map(|items| variable(name, &items)));
+        variables.extend(comma_separated(items).map(|items| env_var(name, &items)));
     }
     if let Some(secret) = &proxy.credentials_secret_ref {
-        variables.push(from_secret("CONFMAN_EGRESS_PROXY_USERNAME", secret, "username"));
-        variables.push(from_secret("CONFMAN_EGRESS_PROXY_PASSWORD", secret, "password"));
+        variables.push(secret_variable("CONFMAN_EGRESS_PROXY_USERNAME", secret, "username"));
+        variables.push(secret_variable("CONFMAN_EGRESS_PROXY_PASSWORD", secret, "password"));
     }
     variables
 }
 
 /// The standard variables of OpenTelemetry.
-fn tracing(tracing: &Tracing) -> Vec<EnvVar> {
-    let mut variables = vec![variable("OTEL_EXPORTER_OTLP_ENDPOINT", &tracing.endpoint)];
+fn tracing_variables(tracing: &Tracing) -> Vec<EnvVar> {
+    let mut variables = vec![env_var("OTEL_EXPORTER_OTLP_ENDPOINT", &tracing.endpoint)];
     if let Some(rate) = tracing.sampling_rate_per_million {
-        variables.push(variable("OTEL_TRACES_SAMPLER", &"parentbased_traceidratio"));
-        variables.push(variable("OTEL_TRACES_SAMPLER_ARG", &(f64::from(rate) / 1e6)));
+        variables.push(env_var("OTEL_TRACES_SAMPLER", &"parentbased_traceidratio"));
+        variables.push(env_var("OTEL_TRACES_SAMPLER_ARG", &(f64::from(rate) / 1e6)));
     }
     let headers = tracing.headers_secret_ref.iter();
-    variables.extend(headers.map(|secret| from_secret("OTEL_EXPORTER_OTLP_HEADERS", secret, "headers")));
+    variables.extend(headers.map(|secret| secret_variable("OTEL_EXPORTER_OTLP_HEADERS", secret, "headers")));
     variables
 }
 
-fn from_secret(name: &str, secret: &SecretRef, key: &str) -> EnvVar {
+fn secret_variable(name: &str, secret: &SecretRef, key: &str) -> EnvVar {
     EnvVar {
         name: name.to_owned(),
         value: None,
@@ -166,7 +167,7 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
     let mut affinity: Option<Affinity> = convert(&affinity)?;
     if spread.is_empty() {
         spread.extend(
-            [HOST, "topology.kubernetes.io/zone"].map(|key| TopologySpreadConstraint {
+            [HOSTNAME_LABEL, "topology.kubernetes.io/zone"].map(|key| TopologySpreadConstraint {
                 topology_key: key.to_owned(),
                 max_skew: 1,
                 when_unsatisfiable: "ScheduleAnyway".to_owned(),
@@ -177,7 +178,7 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
         let apart = WeightedPodAffinityTerm {
             weight: 100,
             pod_affinity_term: PodAffinityTerm {
-                topology_key: HOST.to_owned(),
+                topology_key: HOSTNAME_LABEL.to_owned(),
                 label_selector: Some(selector.clone()),
                 ..PodAffinityTerm::default()
             },
@@ -203,7 +204,7 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
     })
 }
 
-pub(crate) fn variable(name: &str, value: &dyn ToString) -> EnvVar {
+pub(crate) fn env_var(name: &str, value: &dyn ToString) -> EnvVar {
     EnvVar {
         name: name.to_owned(),
         value: Some(value.to_string()),
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_pods_are_made_from_makes_them_outdated() {
+    fn digest_changes_only_with_pod_affecting_fields() {
         let plain = digest(&spec(json!({})));
         for same in [
             json!({"replicas": 5}),
@@ -263,13 +264,13 @@ mod tests {
     }
 
     #[test]
-    fn nodes_get_the_settings_that_are_given_and_no_others() {
+    fn environment_contains_only_configured_settings() {
         assert_eq!(environment(&spec(json!({}))), []);
         let given = json!({"raft": {"keepLogEntries": 5, "heartbeatMilliseconds": 300, "electionTimeoutMilliseconds": 900},
             "observability": {"log": "debug", "tracing": {"endpoint": "https://collector:4317",
                 "samplingRatePerMillion": 2500, "headersSecretRef": {"name": "collector"}}},
             "webhooks": {"allow": ["10.96.0.10/32", "fd00::/8"]}});
-        let wanted = [
+        let expected = [
             json!({"name": "CONFMAN_KEEP_LOG_ENTRIES", "value": "5"}),
             json!({"name": "CONFMAN_HEARTBEAT_MILLISECONDS", "value": "300"}),
             json!({"name": "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", "value": "900"}),
@@ -281,18 +282,18 @@ mod tests {
             json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
                 "valueFrom": {"secretKeyRef": {"name": "collector", "key": "headers"}}}),
         ];
-        assert_eq!(json!(environment(&spec(given))), json!(wanted));
+        assert_eq!(json!(environment(&spec(given))), json!(expected));
     }
 
     #[test]
-    fn network_settings_and_limits_reach_the_nodes() {
+    fn environment_includes_network_settings_and_limits() {
         let given = json!({
             "limits": {"maxConnections": 8, "maxConnectionsPerAddress": 7, "maxWatches": 6, "maxWatchesPerPrincipal": 5},
             "auth": {"serviceAccountKeyDiscovery": "Always"}, "webhooks": {"ownNetworks": ["2001:db8::/56"]},
             "network": {"trustedProxies": ["10.0.8.0/24", "fd00::/8"], "consoleUrl": "https://c.example", "egressProxy": {"url": "http://proxy:3128",
                 "credentialsSecretRef": {"name": "proxy"}, "noProxy": ["corp.example"], "webhookHosts": ["hooks.example"]}}});
         let secret = |key| json!({"secretKeyRef": {"name": "proxy", "key": key}});
-        let wanted = json!([
+        let expected = json!([
             {"name": "CONFMAN_MAX_CONNECTIONS", "value": "8"},
             {"name": "CONFMAN_MAX_CONNECTIONS_PER_ADDRESS", "value": "7"},
             {"name": "CONFMAN_MAX_WATCHES", "value": "6"},
@@ -307,19 +308,19 @@ mod tests {
             {"name": "CONFMAN_EGRESS_PROXY_USERNAME", "valueFrom": secret("username")},
             {"name": "CONFMAN_EGRESS_PROXY_PASSWORD", "valueFrom": secret("password")},
         ]);
-        assert_eq!(json!(environment(&spec(given))), wanted);
+        assert_eq!(json!(environment(&spec(given))), expected);
     }
 
     #[test]
-    fn pods_avoid_each_other_s_machines_unless_the_spec_says_how_to_spread_them() {
-        let avoid = |said: Value| {
-            let cluster = ConfmanCluster::new("demo", spec(json!({"placement": said})));
+    fn default_anti_affinity_is_dropped_with_spread_constraints() {
+        let has_anti_affinity = |config: Value| {
+            let cluster = ConfmanCluster::new("demo", spec(json!({"placement": config})));
             json!(placement(&cluster, &LabelSelector::default()).expect("a pod"))["affinity"]["podAntiAffinity"]
                 .to_string()
-                .contains(HOST)
+                .contains(HOSTNAME_LABEL)
         };
-        assert!(avoid(json!({})));
+        assert!(has_anti_affinity(json!({})));
         let racks = json!({"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"});
-        assert!(!avoid(json!({"topologySpreadConstraints": [racks]})));
+        assert!(!has_anti_affinity(json!({"topologySpreadConstraints": [racks]})));
     }
 }

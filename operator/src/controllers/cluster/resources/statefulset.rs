@@ -12,12 +12,12 @@ use kube::api::{DynamicObject, ObjectMeta};
 use serde_json::Value;
 
 use super::convert::convert;
-use super::metadata::{Labels, annotations, labels, named, selector};
-use super::pod::pod;
-use super::settings::{self, SETTINGS};
-use crate::controllers::cluster::model::Surroundings;
+use super::metadata::{Labels, annotations, labels, metadata_with_name, pod_selector};
+use super::pod::pod_spec;
+use super::settings::{self, SETTINGS_ANNOTATION};
+use crate::controllers::cluster::model::ResourceInputs;
 use crate::error::Error;
-use crate::names::Names;
+use crate::names::ClusterNames;
 
 pub(crate) const KIND: &str = "StatefulSet";
 /// AKS gives workload identity only to pods with this label.
@@ -27,16 +27,16 @@ pub(crate) const STORAGE: &str = "storage";
 
 pub(super) fn stateful_set(
     cluster: &ConfmanCluster,
-    names: &Names,
-    surroundings: &Surroundings<'_>,
+    names: &ClusterNames,
+    inputs: &ResourceInputs<'_>,
 ) -> Result<DynamicObject, Error> {
     let deletion: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy)?;
-    let settings = [(SETTINGS.to_owned(), settings::digest(&cluster.spec))];
+    let settings = [(SETTINGS_ANNOTATION.to_owned(), settings::digest(&cluster.spec))];
     let mut set: DynamicObject = convert(&StatefulSet {
-        metadata: named(&names.cluster),
+        metadata: metadata_with_name(&names.cluster),
         spec: Some(StatefulSetSpec {
             service_name: Some(names.peers_service()),
-            replicas: Some(surroundings.pods),
+            replicas: Some(inputs.replicas),
             pod_management_policy: Some("Parallel".to_owned()),
             update_strategy: Some(StatefulSetUpdateStrategy {
                 type_: Some("OnDelete".to_owned()),
@@ -46,16 +46,16 @@ pub(super) fn stateful_set(
                 when_deleted: Some(deletion.clone()),
                 when_scaled: Some(deletion),
             }),
-            selector: selector(names),
+            selector: pod_selector(names),
             template: PodTemplateSpec {
                 metadata: Some(ObjectMeta {
                     labels: Some(pod_labels(cluster, names)),
                     annotations: Some(annotations(cluster, settings.into())),
                     ..ObjectMeta::default()
                 }),
-                spec: Some(pod(cluster, names, surroundings)?),
+                spec: Some(pod_spec(cluster, names, inputs)?),
             },
-            volume_claim_templates: Some(vec![claim(surroundings.storage)]),
+            volume_claim_templates: Some(vec![claim_template(inputs.storage)]),
             ..StatefulSetSpec::default()
         }),
         status: None,
@@ -67,20 +67,20 @@ pub(super) fn stateful_set(
     Ok(set)
 }
 
-fn pod_labels(cluster: &ConfmanCluster, names: &Names) -> Labels {
+fn pod_labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let destination = cluster.spec.backup.iter().map(|backup| &backup.destination);
-    let mut places = destination.chain(cluster.spec.restore_from.iter().map(|restore| &restore.source));
+    let mut locations = destination.chain(cluster.spec.restore_from.iter().map(|restore| &restore.source));
     let mut labels = labels(cluster, names);
-    if places.any(|place| place.url.starts_with("az://") && place.credentials_secret_ref.is_none()) {
+    if locations.any(|location| location.url.starts_with("az://") && location.credentials_secret_ref.is_none()) {
         let label = labels.entry(AZURE_WORKLOAD_IDENTITY.to_owned());
         label.or_insert_with(|| "true".to_owned());
     }
     labels
 }
 
-fn claim(storage: &Storage) -> PersistentVolumeClaim {
+fn claim_template(storage: &Storage) -> PersistentVolumeClaim {
     PersistentVolumeClaim {
-        metadata: named("data"),
+        metadata: metadata_with_name("data"),
         spec: Some(PersistentVolumeClaimSpec {
             access_modes: Some(vec!["ReadWriteOnce".to_owned()]),
             resources: Some(VolumeResourceRequirements {
@@ -95,7 +95,7 @@ fn claim(storage: &Storage) -> PersistentVolumeClaim {
 }
 
 /// What the claims of new pods ask for.
-pub(crate) fn storage(set: &StatefulSet) -> Option<Storage> {
+pub(crate) fn template_storage(set: &StatefulSet) -> Option<Storage> {
     let template = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?;
     let claim = template.spec.as_ref()?;
     let requests = claim.resources.as_ref()?.requests.as_ref()?;

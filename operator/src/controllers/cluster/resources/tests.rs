@@ -71,9 +71,9 @@ fn specs() -> Vec<(&'static str, Value)> {
 /// The snapshot was recorded with the builders of release 0.1.0, so neither the package version nor the order of fields can reach an
 /// object unnoticed. A changed settings digest restarts every pod.
 #[test]
-fn objects_and_settings_digests_are_those_of_the_first_release() {
+fn resources_and_digests_match_first_release() {
     let recovery = Recovery {
-        lost: "cluster-0".to_owned(),
+        lost_cluster_id: "cluster-0".to_owned(),
         pod: "demo-0".to_owned(),
     };
     let issuer = TokenIssuer {
@@ -88,17 +88,17 @@ fn objects_and_settings_digests_are_those_of_the_first_release() {
             let metadata = json!({"name": "demo", "namespace": "apps", "uid": "cluster-0"});
             let cluster: ConfmanCluster =
                 convert(&json!({"metadata": metadata, "spec": spec, "status": {"clusterId": id}})).expect("a cluster");
-            let surroundings = Surroundings {
-                pods: 3,
+            let inputs = ResourceInputs {
+                replicas: 3,
                 storage: &cluster.spec.storage,
                 operator_namespace: "confman-system",
                 server_ca: id.map(|_| "PEM"),
                 token_issuer: id.map(|_| &issuer),
                 cluster_id: id.unwrap_or("cluster-0"),
-                chooses_ids: id.is_some(),
-                recovered: id.map(|_| (&recovery, "demo-0:8445")),
+                platform_assigns_ids: id.is_some(),
+                recovery_source: id.map(|_| (&recovery, "demo-0:8445")),
             };
-            let mut objects = children(&cluster, &surroundings).expect("objects");
+            let mut objects = desired_resources(&cluster, &inputs).expect("objects");
             // The headless Service has gained `appProtocol`, which no pod depends on.
             let peers = objects.iter_mut().find(|object| object.name_any() == "demo-peers");
             let http = peers.and_then(|peers| peers.data["spec"]["ports"][0].as_object_mut());

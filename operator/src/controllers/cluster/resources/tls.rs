@@ -6,22 +6,22 @@ use kube::ResourceExt as _;
 use kube::api::{DynamicObject, TypeMeta};
 use serde_json::json;
 
-use super::metadata::{named, owned};
-use super::secrets::CLIENTS;
+use super::metadata::{metadata_with_name, with_common_metadata};
+use super::secrets::SERVING_ENTRIES;
 use super::{is_kind, statefulset};
-use crate::controllers::cluster::model::{Observed, Shown};
-use crate::names::Names;
-use crate::node_client::courier::CA;
+use crate::controllers::cluster::model::{Observed, ServingCertificate};
+use crate::names::ClusterNames;
+use crate::node_client::clients::CA_ENTRY;
 
 /// Group and version of the objects that cert-manager looks after.
-pub(crate) const CERT_MANAGER: &str = "cert-manager.io/v1";
+pub(crate) const CERT_MANAGER_API_VERSION: &str = "cert-manager.io/v1";
 /// Their kind.
 pub(crate) const CERTIFICATE_KIND: &str = "Certificate";
 /// The pod's volume with the certificate.
-pub(super) const VOLUME: &str = "http-tls";
+pub(super) const VOLUME_NAME: &str = "http-tls";
 
 /// Secret with the certificate.
-pub(crate) fn secret_name(tls: &Tls, names: &Names) -> String {
+pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
     match (tls.mode, &tls.secret_ref) {
         (TlsMode::Managed, _) => names.nodes_secret(),
         (TlsMode::Secret, Some(secret)) => secret.name.clone(),
@@ -30,8 +30,8 @@ pub(crate) fn secret_name(tls: &Tls, names: &Names) -> String {
 }
 
 /// Names of the Services and of the pods.
-fn service_names(names: &Names) -> [String; 5] {
-    let Names { cluster, namespace } = names;
+fn service_names(names: &ClusterNames) -> [String; 5] {
+    let ClusterNames { cluster, namespace } = names;
     [
         format!("{cluster}.{namespace}.svc"),
         format!("{cluster}.{namespace}.svc.cluster.local"),
@@ -42,7 +42,7 @@ fn service_names(names: &Names) -> [String; 5] {
 }
 
 /// Names that clients use.
-fn hosts(tls: &Tls, names: &Names) -> Vec<String> {
+fn hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     if tls.include_service_names == Some(false) {
         return tls.hosts.clone();
     }
@@ -51,7 +51,7 @@ fn hosts(tls: &Tls, names: &Names) -> Vec<String> {
 
 /// The URL for clients, under a name that the certificate covers; none if it covers only wildcards.
 pub(crate) fn endpoint(cluster: &ConfmanCluster) -> Option<String> {
-    let names = Names::of(cluster);
+    let names = ClusterNames::for_cluster(cluster);
     let host = match &cluster.spec.tls {
         Some(tls) => hosts(tls, &names).into_iter().find(|host| !host.starts_with('*'))?,
         None => format!("{}.{}.svc", names.cluster, names.namespace),
@@ -65,14 +65,14 @@ pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     // Who forwards a port to a pod calls it so.
     let local = "localhost".to_owned();
     tls.map_or_else(Vec::new, |tls| {
-        let mut hosts = hosts(tls, &Names::of(cluster));
+        let mut hosts = hosts(tls, &ClusterNames::for_cluster(cluster));
         hosts.push(local);
         hosts
     })
 }
 
 /// The `tls.hosts` behind a comma-separated list of [`managed_hosts`].
-pub(crate) fn additional_hosts(managed_hosts: &str, names: &Names) -> Vec<String> {
+pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec<String> {
     let rest = managed_hosts.split(',').skip(service_names(names).len());
     let mut hosts: Vec<_> = rest.map(str::to_owned).collect();
     hosts.pop();
@@ -80,22 +80,26 @@ pub(crate) fn additional_hosts(managed_hosts: &str, names: &Names) -> Vec<String
 }
 
 /// The `ConfigMap` with the CA for clients, which is `ca`.
-pub(super) fn server_ca(cluster: &ConfmanCluster, names: &Names, ca: Option<&str>) -> Option<ConfigMap> {
+pub(super) fn server_ca_config_map(
+    cluster: &ConfmanCluster,
+    names: &ClusterNames,
+    ca: Option<&str>,
+) -> Option<ConfigMap> {
     cluster.spec.tls.is_some().then(|| ConfigMap {
-        metadata: named(&names.server_ca()),
-        data: Some(ca.map(|ca| (CA.to_owned(), ca.to_owned())).into_iter().collect()),
+        metadata: metadata_with_name(&names.server_ca()),
+        data: Some(ca.map(|ca| (CA_ENTRY.to_owned(), ca.to_owned())).into_iter().collect()),
         ..ConfigMap::default()
     })
 }
 
 /// The cert-manager `Certificate`, for which k8s-openapi has no type.
-pub(super) fn certificate(tls: &Tls, names: &Names) -> Option<DynamicObject> {
+pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Option<DynamicObject> {
     Some(DynamicObject {
         types: Some(TypeMeta {
-            api_version: CERT_MANAGER.to_owned(),
+            api_version: CERT_MANAGER_API_VERSION.to_owned(),
             kind: CERTIFICATE_KIND.to_owned(),
         }),
-        metadata: named(&names.http_secret()),
+        metadata: metadata_with_name(&names.http_secret()),
         data: json!({"spec": {
             "secretName": names.http_secret(),
             "dnsNames": hosts(tls, names),
@@ -111,11 +115,11 @@ pub(crate) fn scheme(cluster: &ConfmanCluster) -> &'static str {
 }
 
 /// The settings that `pod` was made from, as far as pods depend on them; none for plain HTTP.
-pub(crate) fn of_pod(pod: &PodSpec, names: &Names) -> Option<Tls> {
-    let volume = pod.volumes.iter().flatten().find(|volume| volume.name == VOLUME)?;
+pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> {
+    let volume = pod.volumes.iter().flatten().find(|volume| volume.name == VOLUME_NAME)?;
     let source = volume.secret.as_ref()?;
     let name = source.secret_name.clone()?;
-    let (mode, secret_ref) = if source.items.iter().flatten().any(|item| item.key == CLIENTS[0]) {
+    let (mode, secret_ref) = if source.items.iter().flatten().any(|item| item.key == SERVING_ENTRIES[0]) {
         (TlsMode::Managed, None)
     } else if name == names.http_secret() {
         (TlsMode::CertManager, None)
@@ -133,17 +137,17 @@ pub(crate) fn of_pod(pod: &PodSpec, names: &Names) -> Option<Tls> {
 
 /// Fits the `objects` of a cluster to the certificates that exist. Pods without theirs would not start, and the published CA stays as
 /// it is. A deferred certificate is requested.
-pub(crate) fn applicable(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
-    let names = Names::of(&observed.cluster);
-    if !observed.shown.is_usable() {
+pub(crate) fn adjust_for_certificate(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
+    let names = ClusterNames::for_cluster(&observed.cluster);
+    if !observed.serving_certificate.is_usable() {
         objects.retain(|object| !is_kind(object, statefulset::KIND) && object.name_any() != names.server_ca());
     }
-    if observed.shown == Shown::NoCertManager {
+    if observed.serving_certificate == ServingCertificate::NoCertManager {
         objects.retain(|object| !is_kind(object, CERTIFICATE_KIND));
     }
-    if let Some((tls, Shown::Missing(_))) = &observed.deferred_tls {
-        let requested = certificate(tls, &names);
-        objects.extend(requested.map(|object| owned(&observed.cluster, &names, object)));
+    if let Some((tls, ServingCertificate::Missing(_))) = &observed.deferred_tls {
+        let requested = cert_manager_certificate(tls, &names);
+        objects.extend(requested.map(|object| with_common_metadata(&observed.cluster, &names, object)));
     }
     objects
 }

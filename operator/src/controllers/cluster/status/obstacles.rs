@@ -2,80 +2,89 @@
 
 use std::time::Duration;
 
-use crate::controllers::cluster::model::{Observed, Obstacle, SILENT, replicas};
-use crate::names::Names;
+use crate::controllers::cluster::model::{Observed, StartupProblem, UNREACHABLE_GRACE_PERIOD, replicas};
+use crate::names::ClusterNames;
 
 /// After so long, waiting does not help against anything else either.
-const PATIENCE: Duration = Duration::from_mins(10);
+const STARTUP_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// What keeps nodes from answering, and whether it stays until somebody changes something; none where nothing is known.
-pub(crate) fn in_the_way(observed: &Observed) -> Option<(String, bool)> {
-    let silent = (0..observed.nodes.len()).filter(|ordinal| observed.answers[*ordinal].is_none());
-    let found = silent.filter_map(|ordinal| {
-        let silence = observed.silent[ordinal].unwrap_or_default();
-        let obstacle = match &observed.pods[ordinal] {
-            Some(pod) => pod.obstacle.clone()?,
-            None => not_made(observed, ordinal).filter(|_| silence >= SILENT)?,
+pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
+    let unreachable = (0..observed.nodes.len()).filter(|ordinal| observed.node_statuses[*ordinal].is_none());
+    let found = unreachable.filter_map(|ordinal| {
+        let downtime = observed.unreachable_for[ordinal].unwrap_or_default();
+        let problem = match &observed.pods[ordinal] {
+            Some(pod) => pod.startup_problem.clone()?,
+            None => missing_pod_problem(observed, ordinal).filter(|_| downtime >= UNREACHABLE_GRACE_PERIOD)?,
         };
-        let what = format!("{}: {}", observed.nodes[ordinal].pod, obstacle.what);
-        Some((what, obstacle.is_lasting || silence >= PATIENCE))
+        let message = format!("{}: {}", observed.nodes[ordinal].pod, problem.message);
+        Some((message, problem.is_permanent || downtime >= STARTUP_TIMEOUT))
     });
-    let (what, is_lasting): (Vec<_>, Vec<_>) = found.unzip();
-    (!what.is_empty()).then(|| (what.join("; "), is_lasting.contains(&true)))
+    let (message, is_permanent): (Vec<_>, Vec<_>) = found.unzip();
+    (!message.is_empty()).then(|| (message.join("; "), is_permanent.contains(&true)))
 }
 
 /// A pod that should be there: only Events tell why it is not.
-fn not_made(observed: &Observed, ordinal: usize) -> Option<Obstacle> {
+fn missing_pod_problem(observed: &Observed, ordinal: usize) -> Option<StartupProblem> {
     let set = observed.stateful_set.as_ref()?;
-    let Names { namespace, cluster } = Names::of(&observed.cluster);
-    (ordinal < replicas(set)).then(|| Obstacle {
-        what: format!(
+    let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
+    (ordinal < replicas(set)).then(|| StartupProblem {
+        message: format!(
             "the pod was not created, possibly because of a quota: kubectl -n {namespace} describe statefulset {cluster} says why"
         ),
-        is_lasting: false,
+        is_permanent: false,
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controllers::cluster::plan::change::tests::{cluster, with};
+    use crate::controllers::cluster::plan::change::tests::{modified, running_cluster};
 
     #[test]
-    fn only_nodes_that_do_not_answer_have_something_in_the_way_and_after_a_while_it_lasts() {
-        let obstacle = |is_lasting| Obstacle {
-            what: "ImagePullBackOff".to_owned(),
-            is_lasting,
+    fn unreachable_node_problems_become_permanent_after_timeout() {
+        let problem = |is_permanent| StartupProblem {
+            message: "ImagePullBackOff".to_owned(),
+            is_permanent,
         };
-        let silent = |silence: Duration, found: Option<Obstacle>| {
-            let observed = with(cluster(3, 3), |observed| {
-                observed.answers[2] = None;
-                observed.silent[2] = Some(silence);
-                observed.pods[2].as_mut().expect("a pod").obstacle = found;
-                observed.pods[1].as_mut().expect("a pod").obstacle = Some(obstacle(true));
+        let summary_after = |downtime: Duration, found: Option<StartupProblem>| {
+            let observed = modified(running_cluster(3, 3), |observed| {
+                observed.node_statuses[2] = None;
+                observed.unreachable_for[2] = Some(downtime);
+                observed.pods[2].as_mut().expect("a pod").startup_problem = found;
+                observed.pods[1].as_mut().expect("a pod").startup_problem = Some(problem(true));
             });
-            in_the_way(&observed)
+            summarise(&observed)
         };
-        let said = |is_lasting| Some(("demo-2: ImagePullBackOff".to_owned(), is_lasting));
-        assert_eq!(silent(SILENT, None), None);
-        assert_eq!(silent(SILENT, Some(obstacle(false))), said(false));
-        assert_eq!(silent(SILENT, Some(obstacle(true))), said(true));
-        assert_eq!(silent(PATIENCE, Some(obstacle(false))), said(true));
+        let expected = |is_permanent| Some(("demo-2: ImagePullBackOff".to_owned(), is_permanent));
+        assert_eq!(summary_after(UNREACHABLE_GRACE_PERIOD, None), None);
+        assert_eq!(
+            summary_after(UNREACHABLE_GRACE_PERIOD, Some(problem(false))),
+            expected(false)
+        );
+        assert_eq!(
+            summary_after(UNREACHABLE_GRACE_PERIOD, Some(problem(true))),
+            expected(true)
+        );
+        assert_eq!(summary_after(STARTUP_TIMEOUT, Some(problem(false))), expected(true));
     }
 
     #[test]
-    fn a_pod_that_is_not_made_is_told_with_the_command_that_says_why() {
-        let without = |silence: Duration| {
-            let observed = with(cluster(3, 3), |observed| {
+    fn missing_pod_is_reported_with_diagnostic_command() {
+        let summary_after = |downtime: Duration| {
+            let observed = modified(running_cluster(3, 3), |observed| {
                 let set = observed.stateful_set.as_mut().and_then(|set| set.spec.as_mut());
                 set.expect("a spec").replicas = Some(3);
-                (observed.answers[2], observed.pods[2]) = (None, None);
-                observed.silent[2] = Some(silence);
+                (observed.node_statuses[2], observed.pods[2]) = (None, None);
+                observed.unreachable_for[2] = Some(downtime);
             });
-            in_the_way(&observed).map(|(what, _)| what)
+            summarise(&observed).map(|(what, _)| what)
         };
-        assert_eq!(without(Duration::ZERO), None);
-        let told = without(SILENT).expect("it is told");
-        assert!(told.contains("kubectl -n apps describe statefulset demo"), "{told}");
+        assert_eq!(summary_after(Duration::ZERO), None);
+        let message = summary_after(UNREACHABLE_GRACE_PERIOD).expect("it is told");
+        assert!(
+            message.contains("kubectl -n apps describe statefulset demo"),
+            "{message}"
+        );
     }
 }

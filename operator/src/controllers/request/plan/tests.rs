@@ -11,10 +11,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::controllers::request::model::Done;
+use crate::controllers::request::model::RelayResult;
 use crate::controllers::request::{events, requeue, status};
-use crate::node_client::answers::Holding;
-use crate::runtime::reach::NAMESPACE_MISSING;
+use crate::node_client::result_cache::CachedResults;
+use crate::runtime::connect::NAMESPACE_MISSING;
 
 const DIGEST: &str = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
 
@@ -24,7 +24,7 @@ fn review(reviewer: &str, decision: &str) -> Value {
         "time": "1970-01-01T00:00:00Z", "keyId": "one", "signature": "c2lnbmVk"}})
 }
 
-fn observed(reviews: &[Value], view: View) -> Observed {
+fn observed(reviews: &[Value], view: RequestLookup) -> Observed {
     let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
         "metadata": {"name": "change", "namespace": "apps", "uid": "uid-1", "generation": 1},
         "spec": {"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2",
@@ -37,11 +37,11 @@ fn observed(reviews: &[Value], view: View) -> Observed {
         id: RequestId::parse("uid-1").expect("an id"),
         view,
         revision: Some(7),
-        answers: Holding::default(),
+        cached_results: CachedResults::default(),
     }
 }
 
-fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
+fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLookup {
     let step = |(index, (kind, actor)): (usize, &(StepKind, &str))| Step {
         kind: *kind,
         actor: Principal::user(actor),
@@ -103,16 +103,16 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         effective: Vec::new(),
         needs_admin: false,
     };
-    View::Known(Box::new(PublishRequestView {
+    RequestLookup::Found(Box::new(PublishRequestView {
         review: Some(review),
         ..request
     }))
 }
 
 /// An approved request that waits until one minute after the epoch.
-fn held(reason: &str, message: &str) -> View {
-    let mut view = known(RequestState::Approved, &[(StepKind::Approved, "bob")]);
-    if let View::Known(request) = &mut view
+fn held_view(reason: &str, message: &str) -> RequestLookup {
+    let mut view = submitted_view(RequestState::Approved, &[(StepKind::Approved, "bob")]);
+    if let RequestLookup::Found(request) = &mut view
         && let Some(review) = &mut request.review
     {
         let waiting = json!({"reason": reason, "message": message, "until": "1970-01-01T00:01:00Z"});
@@ -122,9 +122,9 @@ fn held(reason: &str, message: &str) -> View {
 }
 
 /// A published request whose undo window ends one minute after the epoch.
-fn undoable(undone_by: Option<&str>) -> View {
-    let mut view = known(RequestState::Published, &[(StepKind::Approved, "bob")]);
-    if let View::Known(request) = &mut view {
+fn undoable_view(undone_by: Option<&str>) -> RequestLookup {
+    let mut view = submitted_view(RequestState::Published, &[(StepKind::Approved, "bob")]);
+    if let RequestLookup::Found(request) = &mut view {
         request.undo_until = Some(Timestamp::from_millis(60_000));
         request.undone = undone_by.map(|by| UndoneView {
             by: Principal::user(by),
@@ -137,48 +137,48 @@ fn undoable(undone_by: Option<&str>) -> View {
 }
 
 #[test]
-fn a_refused_undo_or_publish_is_sent_again_only_when_it_is_written_again() {
+fn rejected_undo_or_publish_is_resent_only_if_rewritten() {
     for (decision, reason, view) in [
-        ("Undo", "Forbidden", undoable(None)),
-        ("Publish", "Frozen", held("Frozen", "")),
+        ("Undo", "Forbidden", undoable_view(None)),
+        ("Publish", "Frozen", held_view("Frozen", "")),
     ] {
         let mut observed = observed(&[review("bob", decision)], view);
         let status = observed.object.status.as_mut().expect("a status");
-        status.refused_reviews = vec![refused(&status.reviews[0], reason, "no")];
-        assert_eq!(outline(&observed), format!("[refused {reason} of bob]"));
+        status.refused_reviews = vec![to_refused_review(&status.reviews[0], reason, "no")];
+        assert_eq!(describe_plan(&observed), format!("[refused {reason} of bob]"));
         let status = observed.object.status.as_mut().expect("a status");
         status.refused_reviews[0].reviewed_at = Some("1969-01-01T00:00:00Z".to_owned());
-        assert_eq!(outline(&observed), format!("[relay {decision} by bob]"));
+        assert_eq!(describe_plan(&observed), format!("[relay {decision} by bob]"));
     }
     assert_eq!(
-        outline(&observed(&[review("ada", "Undo")], undoable(Some("bob")))),
+        describe_plan(&observed(&[review("ada", "Undo")], undoable_view(Some("bob")))),
         "[]"
     );
 }
 
 #[test]
-fn a_request_is_reconciled_when_its_hold_or_undo_window_ends() {
-    let seconds = |view: View, now: i64| {
-        let View::Known(request) = view else {
+fn request_is_requeued_when_hold_or_undo_window_ends() {
+    let seconds = |view: RequestLookup, now: i64| {
+        let RequestLookup::Found(request) = view else {
             unreachable!("it is known")
         };
         requeue::delay(&request, jiff::Timestamp::from_second(now).expect("in range")).map(|delay| delay.as_secs())
     };
-    assert_eq!(seconds(held("Frozen", ""), 50), Some(11));
-    assert_eq!(seconds(held("Frozen", ""), 70), Some(300));
-    assert_eq!(seconds(undoable(None), 50), Some(11));
-    assert_eq!(seconds(undoable(None), 70), None);
-    assert_eq!(seconds(undoable(Some("bob")), 50), None);
+    assert_eq!(seconds(held_view("Frozen", ""), 50), Some(11));
+    assert_eq!(seconds(held_view("Frozen", ""), 70), Some(300));
+    assert_eq!(seconds(undoable_view(None), 50), Some(11));
+    assert_eq!(seconds(undoable_view(None), 70), None);
+    assert_eq!(seconds(undoable_view(Some("bob")), 50), None);
 }
 
-fn outline(observed: &Observed) -> String {
-    let relay = |relay: &Relay| match relay {
-        Relay::Review(review, _) => format!("relay {} by {}", review.decision, review.reviewer),
-        Relay::Withdraw(review, _) => format!("withdraw by {}", review.reviewer),
-        Relay::Refused(refused) => format!("refused {} of {}", refused.reason, refused.reviewer),
+fn describe_plan(observed: &Observed) -> String {
+    let relay = |relay: &ReviewAction| match relay {
+        ReviewAction::Review(review, _) => format!("relay {} by {}", review.decision, review.reviewer),
+        ReviewAction::Withdraw(review, _) => format!("withdraw by {}", review.reviewer),
+        ReviewAction::Rejected(refused) => format!("refused {} of {}", refused.reason, refused.reviewer),
     };
     match plan(observed) {
-        Plan::Nothing => "nothing".to_owned(),
+        Plan::Deleting => "nothing".to_owned(),
         Plan::Wait(reason, _) => format!("wait: {reason}"),
         Plan::Stall(reason, message) => format!("stall: {reason}: {message}"),
         Plan::Submit(command) => format!("submit {}", command.request_id),
@@ -187,89 +187,98 @@ fn outline(observed: &Observed) -> String {
 }
 
 #[test]
-fn each_situation_has_its_commands() {
+fn planned_commands_match_snapshot_for_each_case() {
     use RequestState::{PendingReview, Published};
     use StepKind::{Approved, Submitted};
     let submitted: &[_] = &[(Submitted, "ada")];
     let approved: &[_] = &[(Submitted, "ada"), (Approved, "bob")];
     let bob = review("bob", "Approve");
-    let mut masked = review("bob", "Approve");
-    masked["reviewer"] = json!("cleo");
-    let mut again = review("bob", "Approve");
-    again["stamp"]["time"] = json!("2026-01-02T00:00:00Z");
-    let mut uncounted = known(PendingReview, approved);
-    if let View::Known(view) = &mut uncounted
+    let mut wrong_stamp = review("bob", "Approve");
+    wrong_stamp["reviewer"] = json!("cleo");
+    let mut repeated = review("bob", "Approve");
+    repeated["stamp"]["time"] = json!("2026-01-02T00:00:00Z");
+    let mut uncounted = submitted_view(PendingReview, approved);
+    if let RequestLookup::Found(view) = &mut uncounted
         && let Some(review) = &mut view.review
     {
         review.approvals_counted.clear();
     }
     let mut unstamped = review("dan", "Approve");
     unstamped["stamp"] = Value::Null;
-    let mut bare = observed(&[], View::Unknown);
+    let mut bare = observed(&[], RequestLookup::NotSubmitted);
     bare.object.spec.requested_by = None;
-    let mut invalid = observed(&[], View::Unknown);
+    let mut invalid = observed(&[], RequestLookup::NotSubmitted);
     invalid.object.spec.text = None;
-    let mut told = observed(std::slice::from_ref(&masked), known(Published, approved));
-    if let Some(status) = &mut told.object.status {
+    let mut already_reported = observed(std::slice::from_ref(&wrong_stamp), submitted_view(Published, approved));
+    if let Some(status) = &mut already_reported.object.status {
         let review = status.reviews[0].clone();
-        status.refused_reviews = vec![refused(&review, "SelfApproval", "as it was")];
+        status.refused_reviews = vec![to_refused_review(&review, "SelfApproval", "as it was")];
     }
     let situations = vec![
         (
             "cluster missing",
-            observed(&[], View::NotYet("ClusterMissing", String::new())),
+            observed(&[], RequestLookup::Unavailable("ClusterMissing", String::new())),
         ),
-        ("unknown", observed(&[], View::Unknown)),
+        ("unknown", observed(&[], RequestLookup::NotSubmitted)),
         ("no stamp", bare),
         ("no value", invalid),
-        ("no reviews", observed(&[], known(PendingReview, submitted))),
+        ("no reviews", observed(&[], submitted_view(PendingReview, submitted))),
         (
             "new review",
-            observed(std::slice::from_ref(&bob), known(PendingReview, submitted)),
+            observed(std::slice::from_ref(&bob), submitted_view(PendingReview, submitted)),
         ),
         (
             "recorded review",
-            observed(std::slice::from_ref(&bob), known(PendingReview, approved)),
+            observed(std::slice::from_ref(&bob), submitted_view(PendingReview, approved)),
         ),
         (
             "said again",
-            observed(std::slice::from_ref(&again), known(PendingReview, approved)),
+            observed(std::slice::from_ref(&repeated), submitted_view(PendingReview, approved)),
         ),
         (
             "said again after it counted",
-            observed(std::slice::from_ref(&again), uncounted),
+            observed(std::slice::from_ref(&repeated), uncounted),
         ),
-        ("said again too late", observed(&[again], known(Published, approved))),
+        (
+            "said again too late",
+            observed(&[repeated], submitted_view(Published, approved)),
+        ),
         (
             "changed mind",
-            observed(&[review("bob", "Reject")], known(PendingReview, approved)),
+            observed(&[review("bob", "Reject")], submitted_view(PendingReview, approved)),
         ),
         (
             "second review",
-            observed(&[bob, review("cleo", "Approve")], known(PendingReview, approved)),
+            observed(
+                &[bob, review("cleo", "Approve")],
+                submitted_view(PendingReview, approved),
+            ),
         ),
         (
             "withdrawn",
-            observed(&[review("ada", "Withdraw")], known(PendingReview, submitted)),
+            observed(&[review("ada", "Withdraw")], submitted_view(PendingReview, submitted)),
         ),
-        ("another's stamp", observed(&[masked], known(PendingReview, submitted))),
+        (
+            "another's stamp",
+            observed(&[wrong_stamp], submitted_view(PendingReview, submitted)),
+        ),
         (
             "no stamp on review",
-            observed(&[unstamped], known(PendingReview, submitted)),
+            observed(&[unstamped], submitted_view(PendingReview, submitted)),
         ),
-        ("too late, already told", told),
+        ("too late, already told", already_reported),
     ];
     let lines: Vec<_> = situations
         .iter()
-        .map(|(name, observed)| format!("{name}: {}", outline(observed)))
+        .map(|(name, observed)| format!("{name}: {}", describe_plan(observed)))
         .collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn each_state_has_its_status() {
+fn status_matches_snapshot_for_each_state() {
     use StepKind::{Approved, Published, Rejected, Submitted, Superseded, Withdrawn};
-    let ends: &[(RequestState, &[(StepKind, &str)])] = &[
+    let cases: &[(RequestState, &[(StepKind, &str)])] = &[
         (RequestState::PendingReview, &[(Submitted, "ada"), (Approved, "bob")]),
         (
             RequestState::Approved,
@@ -289,106 +298,112 @@ fn each_state_has_its_status() {
         (RequestState::Withdrawn, &[(Submitted, "ada"), (Withdrawn, "ada")]),
         (RequestState::Superseded, &[(Submitted, "ada"), (Superseded, "bob")]),
     ];
-    let lines: Vec<_> = ends
+    let lines: Vec<_> = cases
         .iter()
-        .map(|(state, steps)| said_of(&observed(&[], known(*state, steps))))
+        .map(|(state, steps)| describe_status(&observed(&[], submitted_view(*state, steps))))
         .collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn a_manifest_that_was_published_before_is_ready() {
+fn previously_published_manifest_is_ready() {
     let steps = &[(StepKind::Submitted, "ada"), (StepKind::Superseded, "ada")];
-    let mut again = known(RequestState::Superseded, steps);
-    if let View::Known(request) = &mut again {
+    let mut reapplied = submitted_view(RequestState::Superseded, steps);
+    if let RequestLookup::Found(request) = &mut reapplied {
         request.published_version = Some(3);
     }
-    insta::assert_snapshot!(said_of(&observed(&[], again)));
+    insta::assert_snapshot!(describe_status(&observed(&[], reapplied)));
 }
 
 /// Argo CD and Flux judge these by the rules in `manifests/gitops`: `make gitops`.
 #[test]
-fn the_committed_statuses_for_gitops_tools_are_current() {
+fn committed_gitops_statuses_snapshot_is_current() {
     use RequestState::{PendingReview, Published, Rejected, Superseded, Withdrawn};
-    let mut applied_before = known(Superseded, &[(StepKind::Superseded, "ada")]);
-    if let View::Known(request) = &mut applied_before {
+    let mut applied_before = submitted_view(Superseded, &[(StepKind::Superseded, "ada")]);
+    if let RequestLookup::Found(request) = &mut applied_before {
         request.published_version = Some(3);
     }
     let states = [
-        ("pending", known(PendingReview, &[(StepKind::Submitted, "ada")])),
-        ("published", known(Published, &[(StepKind::Approved, "bob")])),
-        ("no change", known(Published, &[(StepKind::Published, "ada")])),
-        ("rejected", known(Rejected, &[(StepKind::Rejected, "bob")])),
-        ("withdrawn", known(Withdrawn, &[(StepKind::Withdrawn, "ada")])),
-        ("superseded", known(Superseded, &[(StepKind::Superseded, "bob")])),
+        (
+            "pending",
+            submitted_view(PendingReview, &[(StepKind::Submitted, "ada")]),
+        ),
+        ("published", submitted_view(Published, &[(StepKind::Approved, "bob")])),
+        ("no change", submitted_view(Published, &[(StepKind::Published, "ada")])),
+        ("rejected", submitted_view(Rejected, &[(StepKind::Rejected, "bob")])),
+        ("withdrawn", submitted_view(Withdrawn, &[(StepKind::Withdrawn, "ada")])),
+        (
+            "superseded",
+            submitted_view(Superseded, &[(StepKind::Superseded, "bob")]),
+        ),
         ("applied before", applied_before),
         (
             "scheduled",
-            held("Scheduled", "it is scheduled for 1970-01-01T00:01:00.000Z"),
+            held_view("Scheduled", "it is scheduled for 1970-01-01T00:01:00.000Z"),
         ),
         (
             "frozen",
-            held("Frozen", "/teams is frozen until 1970-01-01T00:01:00.000Z"),
+            held_view("Frozen", "/teams is frozen until 1970-01-01T00:01:00.000Z"),
         ),
-        ("undone", undoable(Some("bob"))),
+        ("undone", undoable_view(Some("bob"))),
     ];
     let statuses = states.map(|(state, view)| (state, status_of(&observed(&[], view))));
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
-    insta::with_settings!({snapshot_path => folder, prepend_module_to_snapshot => false}, {
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+    insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("requests", BTreeMap::from(statuses));
     });
 }
 
 fn status_of(observed: &Observed) -> PublishRequestStatus {
-    let done = Done {
+    let result = RelayResult {
         request: match &observed.view {
-            View::Known(request) => Some(request.as_ref().clone()),
-            View::Unknown | View::Lost | View::NotYet(..) => None,
+            RequestLookup::Found(request) => Some(request.as_ref().clone()),
+            RequestLookup::NotSubmitted | RequestLookup::Lost | RequestLookup::Unavailable(..) => None,
         },
-        ..Done::default()
+        ..RelayResult::default()
     };
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
-    status::status(observed, &plan(observed), &done, &now).expect("there is something to say")
+    status::compute_status(observed, &plan(observed), &result, &now).expect("there is something to say")
 }
 
 #[test]
-fn who_approves_what_is_of_the_past_is_told() {
-    let mut outdated = known(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
-    if let View::Known(request) = &mut outdated
+fn outdated_request_status_warns_approvers() {
+    let mut outdated = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
+    if let RequestLookup::Found(request) = &mut outdated
         && let Some(review) = &mut request.review
     {
         review.last_version = Some(4);
     }
-    insta::assert_snapshot!(said_of(&observed(&[], outdated)));
+    insta::assert_snapshot!(describe_status(&observed(&[], outdated)));
 }
 
 #[test]
-fn status_asks_for_an_admin_only_while_the_request_is_open() {
+fn status_needs_admin_only_while_open() {
     for (state, is_open) in [(RequestState::PendingReview, true), (RequestState::Withdrawn, false)] {
-        let mut view = known(state, &[(StepKind::Submitted, "ada")]);
-        if let View::Known(request) = &mut view
+        let mut view = submitted_view(state, &[(StepKind::Submitted, "ada")]);
+        if let RequestLookup::Found(request) = &mut view
             && let Some(review) = &mut request.review
         {
             review.needs_admin = true;
         }
         let status = status_of(&observed(&[], view));
-        let is_said = status
+        let is_mentioned = status
             .conditions
             .iter()
             .any(|it| it.message.contains("an admin of the namespace"));
-        assert_eq!((status.needs_admin, is_said), (is_open, is_open), "{state}");
+        assert_eq!((status.needs_admin, is_mentioned), (is_open, is_open), "{state}");
     }
 }
 
 #[test]
-fn a_reviewer_finds_in_status_what_changes_and_who_may_agree() {
-    let view = known(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
-    let View::Known(request) = &view else {
+fn status_shows_diff_approvers_and_violations() {
+    let view = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
+    let RequestLookup::Found(request) = &view else {
         unreachable!("it is known")
     };
-    let mut done = Done {
+    let mut result = RelayResult {
         request: Some(request.as_ref().clone()),
-        ..Done::default()
+        ..RelayResult::default()
     };
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
     let mut observed = observed(&[], view);
@@ -396,30 +411,30 @@ fn a_reviewer_finds_in_status_what_changes_and_who_may_agree() {
         pointer: "/api-version".to_owned(),
         message: "it must be a number".to_owned(),
     };
-    done.violations = vec![violation];
-    let status = status::status(&observed, &plan(&observed), &done, &now).expect("there is something to say");
+    result.violations = vec![violation];
+    let status = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
     assert_eq!(status.diff.as_deref(), Some("+\"v2\""));
     assert_eq!(status.eligible_approvers, ["user:bob", "group:leads"]);
-    assert_eq!(status.violations, done.violations);
+    assert_eq!(status.violations, result.violations);
 
     // Why a review was refused is remembered; so is what the schema said then.
     let refused_review = serde_json::from_value(review("bob", "Approve")).expect("a review");
-    done.refused_reviews = vec![refused(
+    result.refused_reviews = vec![to_refused_review(
         &refused_review,
         "ValidationFailed",
         "the schema does not allow it",
     )];
-    done.violations.clear();
+    result.violations.clear();
     observed.object.status = Some(status.clone());
-    let later = status::status(&observed, &plan(&observed), &done, &now).expect("there is something to say");
+    let later = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
     assert_eq!(later.violations, status.violations);
-    done.refused_reviews.clear();
-    let solved = status::status(&observed, &plan(&observed), &done, &now).expect("there is something to say");
+    result.refused_reviews.clear();
+    let solved = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
     assert!(solved.violations.is_empty());
 }
 
 /// State, conditions and events of a request that the cluster knows.
-fn said_of(observed: &Observed) -> String {
+fn describe_status(observed: &Observed) -> String {
     let next = status_of(observed);
     let mut lines = vec![next.state.clone().unwrap_or_default()];
     for condition in &next.conditions {
@@ -429,30 +444,32 @@ fn said_of(observed: &Observed) -> String {
             condition.reason, condition.message
         ));
     }
-    let told = events::events(&observed.object.status.clone().unwrap_or_default(), &next);
+    let new_events = events::new_events(&observed.object.status.clone().unwrap_or_default(), &next);
     lines.extend(
-        told.iter()
-            .map(|happened| format!("  event {}: {}", happened.reason, happened.note)),
+        new_events
+            .iter()
+            .map(|event| format!("  event {}: {}", event.reason, event.note)),
     );
     lines.join("\n")
 }
 
 #[test]
-fn a_cluster_that_cannot_be_asked_has_not_forgotten() {
-    let mut observed = observed(&[], View::NotYet("ClusterUnavailable", String::new()));
+fn unreachable_cluster_keeps_last_status() {
+    let mut observed = observed(&[], RequestLookup::Unavailable("ClusterUnavailable", String::new()));
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
-    let said = |observed: &Observed| status::status(observed, &plan(observed), &Done::default(), &now);
+    let next_status =
+        |observed: &Observed| status::compute_status(observed, &plan(observed), &RelayResult::default(), &now);
     assert!(
-        said(&observed).is_some(),
+        next_status(&observed).is_some(),
         "before the first answer it says that it waits"
     );
     if let Some(status) = &mut observed.object.status {
         status.state = Some("PendingReview".to_owned());
     }
-    assert_eq!(said(&observed), None);
+    assert_eq!(next_status(&observed), None);
     // What is gone for good is another thing: nobody can decide about it here, and tools must not wait for that.
-    observed.view = View::NotYet(NAMESPACE_MISSING, "there is no ConfigNamespace payments".to_owned());
-    let status = said(&observed).expect("it says so");
+    observed.view = RequestLookup::Unavailable(NAMESPACE_MISSING, "there is no ConfigNamespace payments".to_owned());
+    let status = next_status(&observed).expect("it says so");
     assert_eq!(status.state.as_deref(), Some("PendingReview"));
     let condition = status.conditions.iter().find(|condition| condition.type_ == "Approved");
     assert!(
@@ -462,17 +479,17 @@ fn a_cluster_that_cannot_be_asked_has_not_forgotten() {
     if let Some(status) = &mut observed.object.status {
         status.state = Some("Published".to_owned());
     }
-    assert_eq!(said(&observed), None, "what is decided stays so");
+    assert_eq!(next_status(&observed), None, "what is decided stays so");
 }
 
 #[test]
-fn an_objection_is_relayed_before_what_would_publish() {
+fn rejection_is_relayed_before_approval_and_publish() {
     let reviews = [
         review("bob", "Publish"),
         review("dan", "Approve"),
         review("cleo", "Reject"),
     ];
-    let planned = outline(&observed(&reviews, known(RequestState::PendingReview, &[])));
-    let places = ["Reject", "Approve", "Publish"].map(|decision| planned.find(decision).expect("it is relayed"));
-    assert!(places.is_sorted(), "{planned}");
+    let planned = describe_plan(&observed(&reviews, submitted_view(RequestState::PendingReview, &[])));
+    let positions = ["Reject", "Approve", "Publish"].map(|decision| planned.find(decision).expect("it is relayed"));
+    assert!(positions.is_sorted(), "{planned}");
 }

@@ -4,53 +4,53 @@ use confman_crds::ROLLOUT_RETRY;
 use confman_crds::WorkloadKind::Deployment;
 use kube::ResourceExt as _;
 
-use super::simulation::{BAKE, DEADLINE, OWN, SOAK, World};
-use super::workloads::{BAD, FLAPS, HANGS, LATE, Obstacle, SLOW, at};
-use super::{LIFETIMES, stage, world};
+use super::simulation::{BAKE, DEADLINE, OWN_PATH, SOAK, World};
+use super::workloads::{BAD, FLAPS, HANGS, LATE, SLOW, SchedulingFault, at};
+use super::{WRITE_LIMITS, stage, world};
 use crate::controllers::rollout::facts::PodState;
 
 #[test]
-fn a_missed_deadline_undoes_but_time_without_the_operator_does_not_count() {
+fn missed_deadline_undoes_but_operator_downtime_is_excluded() {
     let mut world = World::new(Deployment, 1);
-    world.publish(OWN, "colour", "red");
+    world.publish(OWN_PATH, "colour", "red");
     world.run(1);
     (0..2 * DEADLINE).for_each(|_| world.tick());
-    world.until(World::is_delivered);
-    let change = world.publish(OWN, "colour", HANGS);
-    assert!(world.until(|world| world.undone() == [change]) > DEADLINE);
+    world.run_until(World::is_delivered);
+    let change = world.publish(OWN_PATH, "colour", HANGS);
+    assert!(world.run_until(|world| world.undone() == [change]) > DEADLINE);
     assert!(world.undone[&change].contains("deadline of 30s; pod canary-"));
 }
 
 #[test]
-fn a_workload_that_was_unhealthy_stops_the_rollout_without_an_undo_until_it_recovers() {
+fn already_unhealthy_workload_stops_rollout_without_undo() {
     let mut world = world();
     world.workloads[0].is_broken = true;
     world.run(5);
-    world.publish(OWN, "colour", "red");
+    world.publish(OWN_PATH, "colour", "red");
     world.run(3 * DEADLINE);
     assert!(
         world
-            .said()
+            .delivery()
             .contains("Nothing is undone: the workload was unhealthy before")
     );
     assert_eq!(world.values("shop")["colour"], "blue");
     world.workloads[0].is_broken = false;
-    assert!(world.until(World::is_delivered) > 60);
+    assert!(world.run_until(World::is_delivered) > 60);
     assert!(world.undone.is_empty());
 }
 
 #[test]
-fn a_slow_rollout_that_makes_progress_meets_its_deadline() {
+fn slow_rollout_with_progress_meets_deadline() {
     let mut world = world();
     world.workloads[0].spec.desired = 40;
     world.run(45);
-    world.publish(OWN, "colour", "red");
-    assert!(world.until(World::is_delivered) > DEADLINE);
+    world.publish(OWN_PATH, "colour", "red");
+    assert!(world.run_until(World::is_delivered) > DEADLINE);
     assert!(world.undone.is_empty());
 }
 
 #[test]
-fn a_workload_that_was_blocked_or_scaling_up_at_first_still_undoes() {
+fn initially_blocked_or_scaling_workload_still_undoes() {
     for is_blocked in [true, false] {
         let mut world = world();
         if !is_blocked {
@@ -58,17 +58,17 @@ fn a_workload_that_was_blocked_or_scaling_up_at_first_still_undoes() {
             world.tick();
         }
         let opt_in = world.workloads[0].spec.opt_in.take_if(|_| is_blocked);
-        let change = world.publish(OWN, "colour", BAD);
+        let change = world.publish(OWN_PATH, "colour", BAD);
         world.run(2);
         if is_blocked {
             world.workloads[0].spec.opt_in = opt_in;
         }
-        world.until(|world| world.undone() == [change]);
+        world.run_until(|world| world.undone() == [change]);
     }
 }
 
 #[test]
-fn a_healthy_workload_undoes_also_after_an_unhealthy_one_has_failed() {
+fn healthy_workload_undoes_after_unhealthy_one_failed() {
     for value in [BAD, HANGS] {
         let mut world = world();
         let canary = world.stages.remove(0);
@@ -77,15 +77,15 @@ fn a_healthy_workload_undoes_also_after_an_unhealthy_one_has_failed() {
         world.workloads[0].is_broken = true;
         world.workloads[1].is_denied = true;
         world.run(5);
-        let change = world.publish(OWN, "colour", value);
+        let change = world.publish(OWN_PATH, "colour", value);
         for second in 0..2 * DEADLINE {
             world.workloads[1].is_denied = second < 10;
             world.reconcile();
             world.tick();
             assert!(
-                second != 9 || world.said().contains("unhealthy before"),
+                second != 9 || world.delivery().contains("unhealthy before"),
                 "{}",
-                world.said()
+                world.delivery()
             );
         }
         assert_eq!(world.undone(), [change], "{value}");
@@ -93,67 +93,67 @@ fn a_healthy_workload_undoes_also_after_an_unhealthy_one_has_failed() {
 }
 
 #[test]
-fn a_slow_crash_or_flapping_readiness_is_undone_in_the_canary() {
+fn slow_crash_or_flapping_is_undone_in_canary() {
     for (value, why) in [(SLOW, "crash-looping"), (FLAPS, "lost readiness 3 times")] {
         let mut world = world();
-        let change = world.publish(OWN, "colour", value);
-        world.until(|world| world.undone() == [change] && world.is_delivered());
+        let change = world.publish(OWN_PATH, "colour", value);
+        world.run_until(|world| world.undone() == [change] && world.is_delivered());
         assert!(world.undone[&change].contains(why), "{:?}", world.undone);
         assert_eq!(world.restarts(), [2, 0]);
     }
 }
 
 #[test]
-fn one_loss_of_readiness_restarts_the_soak_even_if_no_poll_sees_it() {
+fn readiness_loss_between_polls_restarts_soak() {
     for is_seen in [true, false] {
         let mut world = world();
-        world.publish(OWN, "colour", "red");
-        world.until(|world| stage(world, 0).soaking_since.is_some());
+        world.publish(OWN_PATH, "colour", "red");
+        world.run_until(|world| stage(world, 0).soaking_since.is_some());
         world.run(SOAK - 5);
         world.workloads[0].pods[0].unready_until = world.now + 3;
         (0..4).for_each(|_| if is_seen { world.run(1) } else { world.tick() });
-        assert!(world.until(|world| stage(world, 0).restart.is_none()) >= SOAK);
-        world.until(World::is_delivered);
+        assert!(world.run_until(|world| stage(world, 0).restart.is_none()) >= SOAK);
+        world.run_until(World::is_delivered);
         assert!(world.undone.is_empty());
     }
 }
 
 #[test]
-fn a_pod_that_an_autoscaler_adds_does_not_restart_the_soak() {
+fn autoscaled_pod_does_not_restart_soak() {
     let mut world = world();
-    world.publish(OWN, "colour", "red");
-    world.until(|world| stage(world, 0).soaking_since.is_some());
+    world.publish(OWN_PATH, "colour", "red");
+    world.run_until(|world| stage(world, 0).soaking_since.is_some());
     world.run(2);
     world.workloads[0].spec.desired = 3;
-    assert!(world.until(|world| stage(world, 0).restart.is_none()) < SOAK);
+    assert!(world.run_until(|world| stage(world, 0).restart.is_none()) < SOAK);
 }
 
 #[test]
-fn the_default_soak_covers_two_liveness_failures() {
+fn default_soak_covers_two_liveness_failures() {
     for (is_default, expected) in [(true, 140..150), (false, SOAK..SOAK + 10)] {
         let mut world = world();
         (
             world.stages[0].has_default_soak,
             world.workloads[0].spec.liveness_seconds,
         ) = (is_default, 140);
-        world.publish(OWN, "colour", "red");
-        let took = world.until(|world| world.restarts()[1] == 1);
+        world.publish(OWN_PATH, "colour", "red");
+        let took = world.run_until(|world| world.restarts()[1] == 1);
         assert!(expected.contains(&took), "{took} s");
     }
 }
 
 #[test]
-fn a_crash_loop_during_the_bake_is_undone_in_every_stage_and_never_delivered() {
-    for lifetime in LIFETIMES {
-        let mut world = World::new(Deployment, lifetime);
-        let change = world.publish(OWN, "colour", LATE);
-        world.until(|world| {
-            assert!(!world.said_of(change).starts_with("Delivered"));
+fn crash_loop_during_bake_reverts_every_stage() {
+    for write_limit in WRITE_LIMITS {
+        let mut world = World::new(Deployment, write_limit);
+        let change = world.publish(OWN_PATH, "colour", LATE);
+        world.run_until(|world| {
+            assert!(!world.delivery_of(change).starts_with("Delivered"));
             world.undone() == [change]
         });
-        world.until(World::is_delivered);
+        world.run_until(World::is_delivered);
         assert!(
-            lifetime < usize::MAX || world.restarts() == [2, 2],
+            write_limit < usize::MAX || world.restarts() == [2, 2],
             "{:?}",
             world.restarts()
         );
@@ -161,69 +161,72 @@ fn a_crash_loop_during_the_bake_is_undone_in_every_stage_and_never_delivered() {
 }
 
 #[test]
-fn a_crash_loop_after_the_bake_is_reported_and_undoes_nothing() {
+fn crash_loop_after_bake_is_reported_without_undo() {
     let mut world = world();
-    let change = world.publish(OWN, "colour", "red");
-    assert!(world.until(World::is_delivered) > 2 * SOAK + BAKE);
+    let change = world.publish(OWN_PATH, "colour", "red");
+    assert!(world.run_until(World::is_delivered) > 2 * SOAK + BAKE);
     world.workloads[1].is_broken = true;
     world.run(SOAK);
-    world.assert_says("CrashLooping", "Deployment main: pod main-");
-    assert!(world.said_of(change).starts_with("CrashLooping"));
+    world.assert_delivery("CrashLooping", "Deployment main: pod main-");
+    assert!(world.delivery_of(change).starts_with("CrashLooping"));
     assert_eq!((world.restarts(), world.undone()), ([1, 1], Vec::new()));
 }
 
 #[test]
-fn pods_that_cannot_run_block_with_the_cause_and_undo_only_once_they_crash() {
-    for (obstacle, cause) in [(Obstacle::Quota, "exceeded quota"), (Obstacle::NoNode, "not scheduled")] {
+fn unstartable_pods_block_and_undo_only_on_crash() {
+    for (obstacle, cause) in [
+        (SchedulingFault::Quota, "exceeded quota"),
+        (SchedulingFault::NoNode, "not scheduled"),
+    ] {
         for value in ["red", BAD] {
             let mut world = world();
-            world.workloads[0].obstacle = Some(obstacle);
-            let change = world.publish(OWN, "colour", value);
+            world.workloads[0].fault = Some(obstacle);
+            let change = world.publish(OWN_PATH, "colour", value);
             world.run(DEADLINE / 2);
-            world.assert_says("RollingOut", cause);
+            world.assert_delivery("RollingOut", cause);
             world.run(3 * DEADLINE);
-            world.assert_says("RolloutBlocked", cause);
+            world.assert_delivery("RolloutBlocked", cause);
             assert!(world.undone.is_empty());
-            world.workloads[0].obstacle = None;
-            world.until(World::is_delivered);
+            world.workloads[0].fault = None;
+            world.run_until(World::is_delivered);
             assert_eq!(world.undone.contains_key(&change), value == BAD);
         }
     }
 }
 
 #[test]
-fn an_old_pod_that_restarts_with_the_change_is_evidence_too() {
+fn old_pod_crashing_with_reloaded_change_causes_undo() {
     let mut world = world();
-    world.workloads[0].obstacle = Some(Obstacle::Quota);
-    let change = world.publish(OWN, "colour", BAD);
+    world.workloads[0].fault = Some(SchedulingFault::Quota);
+    let change = world.publish(OWN_PATH, "colour", BAD);
     world.run(SOAK);
     world.workloads[0].is_broken = true;
     world.run(1);
     world.workloads[0].is_broken = false;
-    world.until(|world| world.undone() == [change]);
+    world.run_until(|world| world.undone() == [change]);
     assert_eq!(world.values("shop-canary")["colour"], "blue");
 }
 
 #[test]
-fn a_stage_without_replicas_passes_and_says_so() {
+fn stage_without_replicas_passes_as_untested() {
     let mut world = world();
     world.workloads[0].spec.desired = 0;
-    world.publish(OWN, "colour", "red");
-    world.until(World::is_delivered);
-    world.assert_says("Untested", "stage canary ran no pod");
+    world.publish(OWN_PATH, "colour", "red");
+    world.run_until(World::is_delivered);
+    world.assert_delivery("Untested", "stage canary ran no pod");
 }
 
 #[test]
-fn a_failed_stage_returns_to_the_last_good_content_without_an_undo_until_it_is_retried() {
-    for lifetime in LIFETIMES {
-        let mut world = World::new(Deployment, lifetime);
-        let change = world.publish_for_good("colour", BAD);
+fn failed_stage_without_auto_undo_reverts_until_retried() {
+    for write_limit in WRITE_LIMITS {
+        let mut world = World::new(Deployment, write_limit);
+        let change = world.publish_without_auto_undo("colour", BAD);
         for attempt in 1..=2 {
             world.run(200);
             world.workloads[0].pods.pop();
             world.run(5);
-            world.assert_says("RolloutFailed", "no change with autoUndo");
-            assert!(world.said_of(change).starts_with("RolloutFailed"));
+            world.assert_delivery("RolloutFailed", "no change with autoUndo");
+            assert!(world.delivery_of(change).starts_with("RolloutFailed"));
             let mut canary = world.workloads[0].pods.iter();
             assert!(canary.all(|pod| pod.is_ready && pod.values["colour"] == "blue"));
             assert_eq!(world.restarts(), [2 * attempt, 0]);
@@ -234,53 +237,53 @@ fn a_failed_stage_returns_to_the_last_good_content_without_an_undo_until_it_is_r
 }
 
 #[test]
-fn a_failure_with_a_new_image_returns_the_stage_and_is_retried_once_the_image_is_fixed() {
+fn failure_with_new_image_reverts_and_retries_when_fixed() {
     for (is_before, why) in [(true, "unhealthy before"), (false, "pod template was changed")] {
         for value in ["red", BAD] {
             let mut world = world();
-            let change = world.publish(OWN, "colour", value);
+            let change = world.publish(OWN_PATH, "colour", value);
             world.workloads[0].spec.is_observed = !is_before;
             world.run(1);
             if !is_before {
-                world.workloads[0].spec.template = "another image".to_owned();
+                world.workloads[0].spec.template_digest = "another image".to_owned();
             }
             world.workloads[0].is_broken = true;
             world.run(200);
-            world.assert_says("RolloutFailed", why);
+            world.assert_delivery("RolloutFailed", why);
             assert_eq!(
                 (world.values("shop-canary")["colour"].as_str(), world.undone()),
                 ("blue", Vec::new())
             );
             world.workloads[0].is_broken = false;
-            world.until(World::is_delivered);
+            world.run_until(World::is_delivered);
             assert_eq!(world.undone.contains_key(&change), value == BAD);
         }
     }
 }
 
 #[test]
-fn a_bad_image_during_the_bake_neither_undoes_nor_restores() {
+fn bad_image_during_bake_neither_undoes_nor_restores() {
     let mut world = world();
-    world.publish(OWN, "colour", "red");
-    world.until(|world| world.said().starts_with("Baking"));
-    world.workloads[1].spec.template = "another image".to_owned();
+    world.publish(OWN_PATH, "colour", "red");
+    world.run_until(|world| world.delivery().starts_with("Baking"));
+    world.workloads[1].spec.template_digest = "another image".to_owned();
     world.workloads[1].is_broken = true;
     world.run(2 * BAKE);
-    world.assert_says("RolloutFailed", "pod template was changed");
+    world.assert_delivery("RolloutFailed", "pod template was changed");
     world.workloads[1].is_broken = false;
-    world.until(World::is_delivered);
+    world.run_until(World::is_delivered);
     assert_eq!((world.restarts(), world.undone()), ([1, 1], Vec::new()));
 }
 
 #[test]
-fn pods_that_exceed_their_storage_limit_three_times_fail_the_stage() {
+fn three_storage_limit_evictions_fail_stage() {
     let mut world = world();
-    let change = world.publish(OWN, "colour", "red");
+    let change = world.publish(OWN_PATH, "colour", "red");
     for _ in 0..3 {
-        world.until(|world| stage(world, 0).soaking_since.is_some());
+        world.run_until(|world| stage(world, 0).soaking_since.is_some());
         let canary = &mut world.workloads[0];
         let mut pod = canary.observed(world.now).pods.expect("pods").remove(0);
-        (pod.state, pod.why, pod.changed) = (PodState::Evicted, "it was evicted".to_owned(), at(world.now));
+        (pod.state, pod.message, pod.changed_at) = (PodState::Evicted, "it was evicted".to_owned(), at(world.now));
         canary.spec.evicted.push(pod);
         canary.pods.remove(0);
         world.run(2);

@@ -3,23 +3,23 @@
 use confman_api::ids::Period;
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
 
-use super::simulation::{BAKE, DEADLINE, OWN, PARENT, SECRET, SOAK, World};
+use super::simulation::{BAKE, DEADLINE, OWN_PATH, PARENT_PATH, SECRET_KEY, SOAK, World};
 use super::workloads::{BAD, BAD_IN_MAIN, LATE, SLOW};
-use super::{LIFETIMES, stage, world};
-use crate::controllers::rollout::facts::{Step, Workload, revision};
+use super::{WRITE_LIMITS, stage, world};
+use crate::controllers::rollout::facts::{Step, Workload, to_revision};
 
 #[test]
-fn each_workload_is_restarted_once_and_in_its_turn() {
-    for (lifetime, namespace) in LIFETIMES.into_iter().zip([OWN, PARENT, OWN]) {
-        let mut world = World::new(Deployment, lifetime);
+fn each_workload_restarts_once_in_stage_order() {
+    for (write_limit, namespace) in WRITE_LIMITS.into_iter().zip([OWN_PATH, PARENT_PATH, OWN_PATH]) {
+        let mut world = World::new(Deployment, write_limit);
         assert_eq!(world.restarts(), [0, 0], "adoption restarts nothing");
         world.publish(namespace, "colour", "red");
-        world.until(|world| stage(world, 0).soaking_since.is_some());
+        world.run_until(|world| stage(world, 0).soaking_since.is_some());
         world.workloads[1].pods.pop();
         world.run(SOAK - 2);
         let mut main = world.workloads[1].pods.iter();
         assert!(main.all(|pod| pod.values["colour"] == "blue"), "also the recreated one");
-        world.until(World::is_delivered);
+        world.run_until(World::is_delivered);
         world.run(SOAK);
         assert_eq!(world.restarts(), [1, 1]);
         assert_eq!(
@@ -31,51 +31,51 @@ fn each_workload_is_restarted_once_and_in_its_turn() {
 }
 
 #[test]
-fn adoption_rolls_out_only_what_the_config_map_lacks() {
+fn adoption_rolls_out_only_missing_content() {
     let mut world = world();
     world.status = None;
     world.config_maps.retain(|name, _| name == "shop");
-    let change = world.publish(OWN, "colour", BAD);
-    world.until(|world| world.undone() == [change] && world.is_delivered());
+    let change = world.publish(OWN_PATH, "colour", BAD);
+    world.run_until(|world| world.undone() == [change] && world.is_delivered());
     assert_eq!(world.restarts(), [2, 0]);
 }
 
 #[test]
-fn adoption_does_not_spread_a_leftover_config_map() {
+fn adoption_does_not_spread_leftover_config_map() {
     let mut world = world();
     let leftover = world.config_maps["shop-canary"].clone();
-    world.publish(OWN, "colour", "red");
-    world.until(World::is_delivered);
+    world.publish(OWN_PATH, "colour", "red");
+    world.run_until(World::is_delivered);
     let live = world.status.take().expect("it is adopted").digest;
     world.config_maps.insert("shop-canary".to_owned(), leftover);
     assert_eq!(world.plan().0.digest, live);
     world.run(1);
-    world.until(World::is_delivered);
+    world.run_until(World::is_delivered);
     assert_eq!(world.restarts()[1], 1);
 }
 
 #[test]
-fn a_change_that_leaves_the_content_restarts_nothing() {
+fn change_with_same_content_restarts_nothing() {
     let mut world = world();
-    let change = world.publish(OWN, "colour", "blue");
+    let change = world.publish(OWN_PATH, "colour", "blue");
     world.run(1);
     assert_eq!(stage(&world, 1).delivered_revision.unsigned_abs(), change);
     assert_eq!(world.restarts(), [0, 0]);
 }
 
 #[test]
-fn a_second_publish_at_any_moment_neither_spreads_a_bad_value_nor_is_blamed_for_it() {
-    for lifetime in [1, usize::MAX] {
+fn second_publish_never_spreads_or_inherits_earlier_failure() {
+    for write_limit in [1, usize::MAX] {
         for (key, value) in [("size", "large"), ("size", BAD), ("colour", "green")] {
             for delay in 0..20 {
-                let mut world = World::new(Deployment, lifetime);
-                let first = world.publish(OWN, "colour", BAD);
+                let mut world = World::new(Deployment, write_limit);
+                let first = world.publish(OWN_PATH, "colour", BAD);
                 // Before the first has its snapshot, both would roll out and be undone together.
-                world.until(|world| world.config_maps.len() == 4);
+                world.run_until(|world| world.config_maps.len() == 4);
                 world.run(delay);
-                let second = world.publish(OWN, key, value);
-                world.until(World::is_delivered);
-                let case = format!("{key}={value} after {delay} s, {lifetime} writes");
+                let second = world.publish(OWN_PATH, key, value);
+                world.run_until(World::is_delivered);
+                let case = format!("{key}={value} after {delay} s, {write_limit} writes");
                 assert_eq!(world.undone.contains_key(&second), value == BAD, "{case}");
                 assert!(key == "colour" || world.undone.contains_key(&first), "{case}");
                 assert_eq!(world.restarts()[1], usize::from(value != BAD), "{case}");
@@ -85,91 +85,91 @@ fn a_second_publish_at_any_moment_neither_spreads_a_bad_value_nor_is_blamed_for_
 }
 
 #[test]
-fn a_second_publish_waits_unless_it_replaces_the_first() {
+fn second_publish_queues_unless_it_replaces_first() {
     for (key, restarts) in [("size", [2, 2]), ("colour", [2, 1])] {
         let mut world = world();
-        world.publish(OWN, "colour", "red");
+        world.publish(OWN_PATH, "colour", "red");
         world.run(SOAK / 2);
-        world.publish(OWN, key, "green");
+        world.publish(OWN_PATH, key, "green");
         world.run(1);
         assert_eq!(world.values("shop-canary") == world.live().data, key == "colour");
-        world.until(World::is_delivered);
+        world.run_until(World::is_delivered);
         assert_eq!(world.restarts(), restarts);
     }
 }
 
 #[test]
-fn an_undo_does_not_soak_and_gets_past_a_stuck_stateful_set_pod() {
-    for lifetime in LIFETIMES {
-        let mut world = World::new(StatefulSet, lifetime);
-        let change = world.publish(OWN, "colour", BAD_IN_MAIN);
-        world.until(|world| world.undone() == [change]);
+fn undo_skips_soak_and_unblocks_stuck_stateful_set() {
+    for write_limit in WRITE_LIMITS {
+        let mut world = World::new(StatefulSet, write_limit);
+        let change = world.publish(OWN_PATH, "colour", BAD_IN_MAIN);
+        world.run_until(|world| world.undone() == [change]);
         let cause = &world.undone[&change];
         assert!(
             cause.starts_with("stage main failed: StatefulSet main: pod main-"),
             "{cause}"
         );
-        let took = world.until(World::is_delivered);
-        assert!(lifetime == 1 || took < SOAK, "{took} s");
+        let took = world.run_until(World::is_delivered);
+        assert!(write_limit == 1 || took < SOAK, "{took} s");
         assert_eq!(world.restarts(), [2, 2]);
     }
 }
 
 #[test]
-fn an_undo_by_a_person_interrupts_the_rollout_of_another_change() {
+fn manual_undo_interrupts_rollout_of_other_change() {
     let mut world = world();
-    let first = world.publish(OWN, "colour", "red");
-    world.until(World::is_delivered);
+    let first = world.publish(OWN_PATH, "colour", "red");
+    world.run_until(World::is_delivered);
     world.stages[0].soak = Period::from_secs(600);
-    world.publish(OWN, "size", "large");
+    world.publish(OWN_PATH, "size", "large");
     world.run(1);
     world.undo(first);
-    let took = world.until(|world| world.values("shop")["colour"] == "blue");
+    let took = world.run_until(|world| world.values("shop")["colour"] == "blue");
     assert!((30..45).contains(&took), "the other change soaks briefly: {took} s");
 }
 
 #[test]
-fn a_bad_inherited_change_undoes_neither_itself_nor_a_later_one() {
+fn bad_inherited_change_causes_no_undo() {
     for delay in 1..20 {
         let mut world = world();
-        let inherited = world.publish(PARENT, "level", BAD);
+        let inherited = world.publish(PARENT_PATH, "level", BAD);
         world.run(delay);
-        world.publish(OWN, "colour", "red");
+        world.publish(OWN_PATH, "colour", "red");
         world.run(DEADLINE);
-        assert!(world.said().starts_with("RolloutFailed") && world.undone.is_empty());
+        assert!(world.delivery().starts_with("RolloutFailed") && world.undone.is_empty());
         world.undo(inherited);
-        world.until(World::is_delivered);
+        world.run_until(World::is_delivered);
         assert!(world.undone.is_empty());
     }
     let mut world = world();
-    world.publish(PARENT, "level", BAD);
-    world.until(|world| stage(world, 0).failure.is_some());
-    world.publish(OWN, "colour", "red");
+    world.publish(PARENT_PATH, "level", BAD);
+    world.run_until(|world| stage(world, 0).failure.is_some());
+    world.publish(OWN_PATH, "colour", "red");
     world.run(DEADLINE);
     assert!(
-        world.said().contains("an earlier change has failed here"),
+        world.delivery().contains("an earlier change has failed here"),
         "{}",
-        world.said()
+        world.delivery()
     );
 }
 
 #[test]
-fn a_refused_undo_is_reported_and_the_next_change_goes_on() {
+fn rejected_undo_is_reported_and_next_change_proceeds() {
     let mut world = world();
-    world.is_window_over = true;
-    world.publish(OWN, "colour", BAD);
+    world.is_undo_window_expired = true;
+    world.publish(OWN_PATH, "colour", BAD);
     world.run(DEADLINE);
     assert!(
-        world.said().contains("Request pr-2 was not undone: too late"),
+        world.delivery().contains("Request pr-2 was not undone: too late"),
         "{}",
-        world.said()
+        world.delivery()
     );
-    world.publish(OWN, "colour", "green");
-    world.until(World::is_delivered);
+    world.publish(OWN_PATH, "colour", "green");
+    world.run_until(World::is_delivered);
 }
 
 #[test]
-fn a_workload_that_cannot_be_restarted_blocks_its_stage_and_says_why() {
+fn unrestartable_workload_blocks_stage_with_reason() {
     type Edit = fn(&mut Workload);
     let cases: [(Edit, &str); 4] = [
         (
@@ -181,31 +181,31 @@ fn a_workload_that_cannot_be_restarted_blocks_its_stage_and_says_why() {
             |found| found.config_maps = ["shop".to_owned()].into(),
             "uses ConfigMap shop of stage main",
         ),
-        (|found| found.hold = Some("it is paused"), "it is paused"),
+        (|found| found.update_blocker = Some("it is paused"), "it is paused"),
     ];
     for (edit, why) in cases {
         let mut world = world();
         let before = world.workloads[0].spec.clone();
         edit(&mut world.workloads[0].spec);
-        world.publish(OWN, "colour", "red");
+        world.publish(OWN_PATH, "colour", "red");
         world.run(2 * DEADLINE);
         assert!(
-            world.said().starts_with("RolloutBlocked") && world.said().contains(why),
+            world.delivery().starts_with("RolloutBlocked") && world.delivery().contains(why),
             "{}",
-            world.said()
+            world.delivery()
         );
         assert_eq!((world.restarts()[1], world.undone()), (0, Vec::new()));
         world.workloads[0].spec = before;
-        world.until(World::is_delivered);
+        world.run_until(World::is_delivered);
     }
 }
 
 #[test]
-fn an_edit_of_any_config_map_is_reverted_and_does_not_spread() {
+fn config_map_edit_is_reverted_and_does_not_spread() {
     let mut world = world();
-    world.publish(OWN, "colour", "red");
+    world.publish(OWN_PATH, "colour", "red");
     world.run(2);
-    world.publish(OWN, "size", "large");
+    world.publish(OWN_PATH, "size", "large");
     let before = world.config_maps.clone();
     for name in before.keys() {
         let edited = world.config_maps.get_mut(name).expect("it is there");
@@ -225,11 +225,11 @@ fn an_edit_of_any_config_map_is_reverted_and_does_not_spread() {
     }
     world.config_maps.clear();
     assert_eq!(world.plan().0.problem.expect("a problem").reason, "ContentLost");
-    world.until(World::is_delivered);
+    world.run_until(World::is_delivered);
 }
 
 #[test]
-fn only_stateful_set_pods_with_abandoned_content_are_deleted_and_one_at_a_time() {
+fn only_abandoned_stateful_set_pods_are_deleted_singly() {
     let deletions = |world: &World| {
         let steps = world.plan().1.steps;
         steps
@@ -238,17 +238,17 @@ fn only_stateful_set_pods_with_abandoned_content_are_deleted_and_one_at_a_time()
             .count()
     };
     let restart_main = |world: &mut World, colour, restarts| {
-        world.publish(OWN, "colour", colour);
-        world.until(|world| world.restarts()[1] == restarts);
+        world.publish(OWN_PATH, "colour", colour);
+        world.run_until(|world| world.restarts()[1] == restarts);
     };
     let mut world = World::new(StatefulSet, usize::MAX);
-    world.publish(OWN, "colour", "red");
-    world.until(World::is_delivered);
+    world.publish(OWN_PATH, "colour", "red");
+    world.run_until(World::is_delivered);
     restart_main(&mut world, "green", 2);
     world.workloads[1].is_broken = true;
     assert_eq!(deletions(&world), 0, "the old pod has content that passed");
     world.workloads[1].is_broken = false;
-    world.until(|world| stage(world, 1).soaking_since.is_some());
+    world.run_until(|world| stage(world, 1).soaking_since.is_some());
     for pod in &mut world.workloads[1].pods {
         pod.unready_until = i64::MAX;
     }
@@ -257,94 +257,97 @@ fn only_stateful_set_pods_with_abandoned_content_are_deleted_and_one_at_a_time()
 }
 
 #[test]
-fn changes_that_no_pod_gets_are_recorded() {
+fn replaced_and_unprojected_changes_are_recorded() {
     let mut world = world();
-    world.is_window_over = true;
-    let replaced = world.publish(OWN, "colour", BAD);
+    world.is_undo_window_expired = true;
+    let replaced = world.publish(OWN_PATH, "colour", BAD);
     world.run(DEADLINE);
-    world.publish(OWN, "colour", "green");
-    world.until(World::is_delivered);
-    let unprojected = world.publish(OWN, "colour", "green");
+    world.publish(OWN_PATH, "colour", "green");
+    world.run_until(World::is_delivered);
+    let unprojected = world.publish(OWN_PATH, "colour", "green");
     world.run(1);
     let status = world.status.expect("it is adopted");
-    let expected = [replaced, unprojected].map(|index| vec![revision(index)]);
+    let expected = [replaced, unprojected].map(|index| vec![to_revision(index)]);
     assert_eq!([status.replaced, status.unprojected], expected);
 }
 
 #[test]
-fn a_denied_restart_blocks_the_rollout_but_no_later_publish() {
+fn denied_restart_blocks_rollout_but_not_later_publish() {
     let mut world = world();
     world.workloads[0].is_denied = true;
-    world.publish(OWN, "colour", "red");
+    world.publish(OWN_PATH, "colour", "red");
     world.run(2);
-    assert_eq!(world.said(), "RolloutBlocked: Deployment canary (0/2): denied");
+    assert_eq!(world.delivery(), "RolloutBlocked: Deployment canary (0/2): denied");
     assert_eq!(Some(world.plan().0), world.status, "the status does not flap");
-    world.publish(OWN, "size", "large");
+    world.publish(OWN_PATH, "size", "large");
     world.run(1);
     assert_eq!(world.values("shop-canary"), world.live().data);
     world.workloads[0].is_denied = false;
-    world.until(World::is_delivered);
+    world.run_until(World::is_delivered);
 }
 
 #[test]
-fn a_publish_waits_for_the_bake_of_an_earlier_one_which_it_then_cannot_undo() {
+fn publish_queues_behind_bake_and_spares_earlier_change() {
     let mut world = world();
-    let good = world.publish(OWN, "colour", "red");
-    world.until(|world| world.said().starts_with("Baking"));
-    let bad = world.publish(OWN, "size", BAD);
+    let good = world.publish(OWN_PATH, "colour", "red");
+    world.run_until(|world| world.delivery().starts_with("Baking"));
+    let bad = world.publish(OWN_PATH, "size", BAD);
     world.run(BAKE - 5);
-    assert!(world.said_of(bad).starts_with("Queued") && world.said_of(good).starts_with("Baking"));
-    world.until(|world| world.undone() == [bad] && world.is_delivered());
+    assert!(world.delivery_of(bad).starts_with("Queued") && world.delivery_of(good).starts_with("Baking"));
+    world.run_until(|world| world.undone() == [bad] && world.is_delivered());
 }
 
 #[test]
-fn a_secret_that_is_published_with_another_change_is_neither_delivered_nor_undone() {
+fn secret_published_alongside_is_neither_delivered_nor_undone() {
     for value in ["red", BAD] {
         let mut world = world();
-        let (secret, change) = (world.publish(OWN, SECRET, "s3"), world.publish(OWN, "colour", value));
-        world.until(World::is_delivered);
-        assert!(world.said_of(secret).starts_with("NotProjected"));
+        let (secret, change) = (
+            world.publish(OWN_PATH, SECRET_KEY, "s3"),
+            world.publish(OWN_PATH, "colour", value),
+        );
+        world.run_until(World::is_delivered);
+        assert!(world.delivery_of(secret).starts_with("NotProjected"));
         assert_eq!(world.undone(), Vec::from_iter((value == BAD).then_some(change)));
     }
 }
 
 #[test]
-fn a_failed_change_that_is_undone_and_published_again_unseen_gets_a_new_attempt() {
+fn undone_and_republished_change_gets_new_attempt() {
     let mut world = world();
-    let first = world.publish_for_good("colour", "red");
+    let first = world.publish_without_auto_undo("colour", "red");
     world.run(1);
     world.workloads[0].is_broken = true;
-    world.until(|world| stage(world, 0).failure.is_some());
+    world.run_until(|world| stage(world, 0).failure.is_some());
     world.workloads[0].is_broken = false;
     world.run(SOAK);
     world.undo(first);
-    let second = world.publish(OWN, "colour", "red");
-    world.until(World::is_delivered);
-    assert!(world.said_of(second).starts_with("Delivered: delivered to"));
+    let second = world.publish(OWN_PATH, "colour", "red");
+    world.run_until(World::is_delivered);
+    assert!(world.delivery_of(second).starts_with("Delivered: delivered to"));
 }
 
 #[test]
-fn a_rollout_before_its_workloads_exist_passes_untested() {
+fn rollout_without_installed_workloads_passes_untested() {
     let mut world = world();
     world.is_installed = false;
-    let change = world.publish(OWN, "colour", "red");
+    let change = world.publish(OWN_PATH, "colour", "red");
     world.run(2);
     assert!(
-        world.said_of(change).starts_with("Untested"),
+        world.delivery_of(change).starts_with("Untested"),
         "{}",
-        world.said_of(change)
+        world.delivery_of(change)
     );
     assert_eq!((world.values("shop"), world.restarts()), (world.live().data, [0, 0]));
 }
 
 #[test]
-fn a_status_of_release_0_2_continues_and_a_finished_one_does_not_bake() {
+fn release_0_2_status_resumes_without_repeating_bake() {
     for seconds in [0, 5, 2 * SOAK, 200] {
         let mut world = world();
-        world.publish(OWN, "colour", "red");
+        world.publish(OWN_PATH, "colour", "red");
         world.run(seconds);
         world.status.as_mut().expect("it is adopted").last_good = None;
-        let took = world.until(World::is_delivered);
+        let took = world.run_until(World::is_delivered);
         assert_eq!(
             (world.restarts(), took == 0),
             ([1, 1], seconds == 200),
@@ -354,40 +357,40 @@ fn a_status_of_release_0_2_continues_and_a_finished_one_does_not_bake() {
 }
 
 #[test]
-fn bad_content_without_a_publication_undoes_no_later_change_and_never_skips_the_soak() {
+fn bad_unpublished_content_spares_later_changes_and_soaks() {
     let mut world = world();
-    world.publish(OWN, SECRET, "moves the log on");
+    world.publish(OWN_PATH, SECRET_KEY, "moves the log on");
     world.overrides.insert("level".to_owned(), SLOW.to_owned());
     world.run(100);
-    let later = world.publish(OWN, "colour", "red");
+    let later = world.publish(OWN_PATH, "colour", "red");
     world.run(100);
-    world.assert_says("RolloutFailed", "an earlier change has failed here");
+    world.assert_delivery("RolloutFailed", "an earlier change has failed here");
     world.undo(later);
     world.run(100);
-    world.assert_says("RolloutFailed", "crash-looping");
+    world.assert_delivery("RolloutFailed", "crash-looping");
     assert!(!world.values("shop-canary").contains_key("level"));
     assert_eq!((world.restarts()[1], world.undone()), (0, Vec::new()));
 }
 
 #[test]
-fn a_change_is_still_watched_while_a_later_one_cannot_be_rendered() {
+fn change_stays_monitored_while_later_one_is_unrenderable() {
     let mut world = world();
-    let bad = world.publish(OWN, "colour", SLOW);
+    let bad = world.publish(OWN_PATH, "colour", SLOW);
     world.run(3);
-    world.publish(OWN, "size", "huge");
+    world.publish(OWN_PATH, "size", "huge");
     world.is_too_large = true;
-    world.until(|world| world.undone() == [bad]);
+    world.run_until(|world| world.undone() == [bad]);
     assert_eq!(world.values("shop-canary")["colour"], "blue");
 }
 
 #[test]
-fn a_stage_whose_replaced_change_crashes_returns_and_does_not_fail_the_fix() {
+fn crashing_replaced_change_reverts_without_failing_fix() {
     let mut world = world();
-    world.publish(OWN, "colour", LATE);
-    world.until(|world| world.said().starts_with("Baking"));
+    world.publish(OWN_PATH, "colour", LATE);
+    world.run_until(|world| world.delivery().starts_with("Baking"));
     world.stages[0].soak = Period::from_secs(300);
-    world.publish(OWN, "colour", "green");
-    world.until(|world| world.values("shop")["colour"] == "blue");
-    world.until(World::is_delivered);
+    world.publish(OWN_PATH, "colour", "green");
+    world.run_until(|world| world.values("shop")["colour"] == "blue");
+    world.run_until(World::is_delivered);
     assert!(world.undone.is_empty());
 }

@@ -6,9 +6,9 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::simulation::{BAKE, OWN, PARENT, Prometheus, SOAK, World};
-use super::workloads::{BAD, BAD_IN_MAIN, ERRORS, FLAPS, HANGS, LATE, Obstacle, SLOW, Values};
-use crate::rollout_phase::good_revision;
+use super::simulation::{BAKE, OWN_PATH, PARENT_PATH, Prometheus, SOAK, World};
+use super::workloads::{BAD, BAD_IN_MAIN, ERRORS, FLAPS, HANGS, LATE, SLOW, SchedulingFault, Values};
+use crate::rollout_phase::last_good_revision;
 
 const HARMLESS: [&str; 3] = ["red", "green", "blue"];
 const HARMFUL: [&str; 7] = [BAD, BAD_IN_MAIN, SLOW, LATE, HANGS, FLAPS, ERRORS];
@@ -18,7 +18,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 /// A world, and what its pods did in each second.
-struct Run {
+struct RandomRun {
     world: World,
     random: StdRng,
     seed: u64,
@@ -27,7 +27,7 @@ struct Run {
     last_change: u64,
 }
 
-impl Run {
+impl RandomRun {
     fn new(seed: u64) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let main = if random.random() { Deployment } else { StatefulSet };
@@ -47,9 +47,9 @@ impl Run {
     fn publish(&mut self, values: &[&'static str]) {
         let (key, value) = (self.pick(&["colour", "size"]), self.pick(values));
         self.last_change = match self.random.random_range(0..6) {
-            0 => self.world.publish(PARENT, key, value),
-            1 => self.world.publish_for_good(key, value),
-            _ => self.world.publish(OWN, key, value),
+            0 => self.world.publish(PARENT_PATH, key, value),
+            1 => self.world.publish_without_auto_undo(key, value),
+            _ => self.world.publish(OWN_PATH, key, value),
         };
     }
 
@@ -65,12 +65,12 @@ impl Run {
                     self.pick(&[Prometheus::Up, Prometheus::Up, Prometheus::Down, Prometheus::Empty]);
             }
             4 => {
-                let obstacles = [None, None, Some(Obstacle::Quota), Some(Obstacle::NoNode)];
-                self.world.workloads[workload].obstacle = self.pick(&obstacles);
+                let obstacles = [None, None, Some(SchedulingFault::Quota), Some(SchedulingFault::NoNode)];
+                self.world.workloads[workload].fault = self.pick(&obstacles);
             }
             _ => (0..self.random.random_range(0..80)).for_each(|_| self.tick()),
         }
-        self.world.lifetime = self.pick(&[1, 2, 3, usize::MAX]);
+        self.world.write_limit = self.pick(&[1, 2, 3, usize::MAX]);
     }
 
     fn tick(&mut self) {
@@ -94,7 +94,7 @@ impl Run {
     }
 
     /// Whether for the last `seconds` a pod of `workload` was ready with `values`, and no pod was in trouble with them.
-    fn was_unbroken(&self, workload: usize, values: &Values, seconds: usize) -> bool {
+    fn was_continuously_healthy(&self, workload: usize, values: &Values, seconds: usize) -> bool {
         let since = self.world.now - i64::try_from(seconds).expect("a period");
         let mut incidents = self.world.workloads[workload].incidents.iter();
         let recent = &self.ready[self.ready.len().saturating_sub(seconds)..];
@@ -107,7 +107,7 @@ impl Run {
     fn check_passes(&self, before: &RolloutStatus) {
         let (world, seed) = (&self.world, self.seed);
         let after = world.status.as_ref().expect("it is adopted");
-        let rolled = world.publications(good_revision(before));
+        let rolled = world.publications(last_good_revision(before));
         let rolled = || rolled.iter().filter(|it| it.index <= after.revision.unsigned_abs());
         let is_undone = |id| rolled().any(|it| it.is_undo && it.request_id == id);
         let is_good = before
@@ -120,14 +120,20 @@ impl Run {
         for (index, (was, is)) in before.stages.iter().zip(&after.stages).enumerate() {
             let values = world.values(&is.config_map_name);
             if was.restart.is_some() && is.restart.is_none() && is.digest == after.digest {
-                assert!(self.was_unbroken(index, &values, SOAK), "seed {seed}: {before:#?}");
+                assert!(
+                    self.was_continuously_healthy(index, &values, SOAK),
+                    "seed {seed}: {before:#?}"
+                );
                 assert!(
                     !values.values().any(|value| value == ERRORS),
                     "seed {seed}: {before:#?}"
                 );
             }
             if before.last_good != after.last_good {
-                assert!(self.was_unbroken(index, &values, BAKE), "seed {seed}: {before:#?}");
+                assert!(
+                    self.was_continuously_healthy(index, &values, BAKE),
+                    "seed {seed}: {before:#?}"
+                );
             }
         }
     }
@@ -146,24 +152,24 @@ impl Run {
     /// Once nothing is in the way, harmless values reach every pod.
     fn check_recovery(mut self) {
         self.world.prometheus = Prometheus::Up;
-        self.world.workloads.iter_mut().for_each(|fake| fake.obstacle = None);
-        self.world.publish_for_good("colour", "white");
-        self.world.publish_for_good("size", "small");
+        self.world.workloads.iter_mut().for_each(|fake| fake.fault = None);
+        self.world.publish_without_auto_undo("colour", "white");
+        self.world.publish_without_auto_undo("size", "small");
         for _ in 0..40 {
             self.run(10);
             if self.world.is_delivered() {
                 return;
             }
         }
-        unreachable!("seed {}: {} {:#?}", self.seed, self.world.said(), self.world.status);
+        unreachable!("seed {}: {} {:#?}", self.seed, self.world.delivery(), self.world.status);
     }
 }
 
 #[test]
-fn no_undo_without_evidence_and_no_pass_without_an_unbroken_soak() {
+fn undo_needs_evidence_and_pass_needs_full_soak() {
     let mut undos = 0;
     for seed in seeds() {
-        let mut run = Run::new(seed);
+        let mut run = RandomRun::new(seed);
         for _ in 0..14 {
             match run.random.random_range(0..7) {
                 0 | 1 => run.publish(&HARMFUL),
@@ -187,9 +193,9 @@ fn no_undo_without_evidence_and_no_pass_without_an_unbroken_soak() {
 }
 
 #[test]
-fn harmless_changes_never_fail_whatever_else_happens() {
+fn harmless_changes_never_fail_under_random_faults() {
     for seed in seeds() {
-        let mut run = Run::new(seed);
+        let mut run = RandomRun::new(seed);
         for _ in 0..14 {
             if run.random.random_ratio(1, 3) {
                 run.publish(&HARMLESS);
@@ -198,9 +204,9 @@ fn harmless_changes_never_fail_whatever_else_happens() {
             for _ in 0..run.pick(&[1, 5, 12, 40]) {
                 run.run(1);
                 assert!(
-                    !run.world.said().starts_with("RolloutFailed"),
+                    !run.world.delivery().starts_with("RolloutFailed"),
                     "seed {seed}: {}",
-                    run.world.said()
+                    run.world.delivery()
                 );
             }
         }

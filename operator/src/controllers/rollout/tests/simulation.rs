@@ -11,27 +11,27 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::workloads::{BAD, ERRORS, Fake, HANGS, Values, at};
-use crate::controllers::config_map::plan::Write;
-use crate::controllers::delivery::{self, Change, Origin};
-use crate::controllers::rollout::contents::snapshots;
-use crate::controllers::rollout::facts::{Actions, Facts, Needs, Step, Workload, revision};
+use super::workloads::{BAD, ERRORS, FakeWorkload, HANGS, Values, at};
+use crate::controllers::config_map::plan::ConfigMapWrite;
+use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
+use crate::controllers::rollout::contents::required_snapshots;
+use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload, to_revision};
 use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
 use crate::controllers::rollout::{blame, watch};
-use crate::rollout_phase::good_revision;
+use crate::rollout_phase::last_good_revision;
 use crate::runtime::prometheus::Query;
 
-pub(super) const OWN: &str = "/teams/shop";
-pub(super) const PARENT: &str = "/teams";
+pub(super) const OWN_PATH: &str = "/teams/shop";
+pub(super) const PARENT_PATH: &str = "/teams";
 /// A key that is not projected.
-pub(super) const SECRET: &str = "secret";
+pub(super) const SECRET_KEY: &str = "secret";
 /// Seconds that each stage soaks, may be unready, and bakes.
 pub(super) const SOAK: usize = 10;
 pub(super) const DEADLINE: usize = 30;
 pub(super) const BAKE: usize = 45;
 
-struct Entry {
+struct LogEntry {
     publication: Publication,
     key: &'static str,
     value: Option<&'static str>,
@@ -51,12 +51,12 @@ pub(super) struct World {
     pub(super) owner: ConfigNamespace,
     pub(super) stages: Vec<Stage>,
     pub(super) bake: Period,
-    log: Vec<Entry>,
+    log: Vec<LogEntry>,
     pub(super) status: Option<RolloutStatus>,
     /// In place of the rollout.
     pub(super) watch: Option<(WatchSettings, WatchProgress)>,
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
-    pub(super) workloads: [Fake; 2],
+    pub(super) workloads: [FakeWorkload; 2],
     /// Content that has no publication, such as a key that a parent has made final.
     pub(super) overrides: Values,
     /// Whether the nodes refuse to render what is published.
@@ -69,28 +69,28 @@ pub(super) struct World {
     /// The index of each request that the operator has undone, with the cause.
     pub(super) undone: BTreeMap<u64, String>,
     /// Whether the nodes refuse every undo.
-    pub(super) is_window_over: bool,
+    pub(super) is_undo_window_expired: bool,
     /// Writes after which the operator is killed in each second.
-    pub(super) lifetime: usize,
+    pub(super) write_limit: usize,
     pub(super) now: i64,
 }
 
 impl World {
     /// Everything runs the first values, and the rollout is adopted.
-    pub(super) fn new(main: WorkloadKind, lifetime: usize) -> Self {
+    pub(super) fn new(main: WorkloadKind, write_limit: usize) -> Self {
         let stage = |name: &str, kind: WorkloadKind| {
             json!({"name": name, "soak": format!("{SOAK}s"), "deadline": format!("{DEADLINE}s"),
                 "workloads": [{"kind": kind, "name": name}]})
         };
         let rollout = json!({"stages": [stage("canary", WorkloadKind::Deployment), stage("main", main)]});
         let owner = json!({"metadata": {"name": "shop", "namespace": "apps"}, "spec": {"clusterRef": {"name": "demo"},
-            "path": OWN, "projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]}});
+            "path": OWN_PATH, "projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]}});
         let owner: ConfigNamespace = serde_json::from_value(owner).expect("a namespace");
         let stages = settings::stages(0, &owner.spec.projections[0]).expect("they are valid");
         let workloads = [(0, "shop-canary"), (1, "shop")];
         let mut world = Self {
             owner,
-            workloads: workloads.map(|(index, map)| Fake::new(stages[index].workloads[0].clone(), map)),
+            workloads: workloads.map(|(index, map)| FakeWorkload::new(stages[index].workloads[0].clone(), map)),
             stages,
             bake: seconds(BAKE),
             log: Vec::new(),
@@ -103,20 +103,20 @@ impl World {
             prometheus: Prometheus::Up,
             errors: Vec::new(),
             undone: BTreeMap::new(),
-            is_window_over: false,
-            lifetime: usize::MAX,
+            is_undo_window_expired: false,
+            write_limit: usize::MAX,
             now: 0,
         };
-        world.publish(OWN, "colour", "blue");
+        world.publish(OWN_PATH, "colour", "blue");
         world.run(6);
-        world.lifetime = lifetime;
+        world.write_limit = write_limit;
         world
     }
 
     fn watch_settings(workload: &str) -> WatchSettings {
         let watch = json!({"workloads": [{"kind": "Deployment", "name": workload}], "deadline": format!("{DEADLINE}s"),
             "checks": [{"name": "errors", "query": workload, "max": 0.5}]});
-        settings::watch(&serde_json::from_value(watch).expect("a watch")).expect("it is valid")
+        settings::watch_settings(&serde_json::from_value(watch).expect("a watch")).expect("it is valid")
     }
 
     /// Gives each stage a check of its workload's error rate.
@@ -130,7 +130,7 @@ impl World {
     /// The canary reads over HTTP and is watched, with the default bake; nothing is rolled out.
     pub(super) fn watching() -> Self {
         let mut world = Self::new(WorkloadKind::Deployment, usize::MAX);
-        world.watch = Some((Self::watch_settings("canary"), watch::adopted("c", 1)));
+        world.watch = Some((Self::watch_settings("canary"), watch::initial_progress("c", 1)));
         (world.status, world.workloads[0].reads_live) = (None, true);
         world.run(1);
         world
@@ -150,16 +150,16 @@ impl World {
             is_replaced: false,
             auto_undo: true,
             time: None,
-            projected_keys: usize::from(key != SECRET),
-            withheld_keys: usize::from(key == SECRET),
+            projected_keys: usize::from(key != SECRET_KEY),
+            withheld_keys: usize::from(key == SECRET_KEY),
         };
         self.append(publication, key, Some(value));
         index
     }
 
     /// The same without `autoUndo`.
-    pub(super) fn publish_for_good(&mut self, key: &'static str, value: &'static str) -> u64 {
-        let index = self.publish(OWN, key, value);
+    pub(super) fn publish_without_auto_undo(&mut self, key: &'static str, value: &'static str) -> u64 {
+        let index = self.publish(OWN_PATH, key, value);
         self.log.last_mut().expect("it is published").publication.auto_undo = false;
         index
     }
@@ -169,7 +169,7 @@ impl World {
             earlier.publication.is_replaced = true;
         }
         publication.time = Some(confman_api::ids::Timestamp::from_millis(self.now * 1000));
-        self.log.push(Entry {
+        self.log.push(LogEntry {
             publication,
             key,
             value,
@@ -179,8 +179,8 @@ impl World {
     /// Undoes the request at `index`, as the nodes do. True if it is undone afterwards.
     pub(super) fn undo(&mut self, index: u64) -> bool {
         let position = usize::try_from(index - 1).expect("an index");
-        let Entry { publication, key, .. } = &self.log[position];
-        if publication.is_replaced || self.is_window_over {
+        let LogEntry { publication, key, .. } = &self.log[position];
+        if publication.is_replaced || self.is_undo_window_expired {
             return publication.is_undone;
         }
         let before = self.log[..position].iter().rfind(|earlier| earlier.key == *key);
@@ -203,7 +203,7 @@ impl World {
 
     pub(super) fn live(&self) -> Files {
         let newest: BTreeMap<_, _> = self.log.iter().map(|entry| (entry.key, entry.value)).collect();
-        let projected = newest.into_iter().filter(|(key, _)| *key != SECRET);
+        let projected = newest.into_iter().filter(|(key, _)| *key != SECRET_KEY);
         let values = projected.filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())));
         Files {
             index: self.log.last().map_or(0, |last| last.publication.index),
@@ -214,7 +214,7 @@ impl World {
 
     pub(super) fn publications(&self, after: i64) -> Vec<Publication> {
         let all = self.log.iter().map(|entry| entry.publication.clone());
-        all.filter(|found| revision(found.index) > after).collect()
+        all.filter(|found| to_revision(found.index) > after).collect()
     }
 
     /// What the `ConfigMap` `name` holds.
@@ -251,7 +251,7 @@ impl World {
         };
         loop {
             let (status, actions) = plan(&facts);
-            let Needs { pods, queries } = &actions.needs;
+            let MissingFacts { pods, queries } = &actions.missing;
             if pods.is_empty() && queries.is_empty() {
                 return (status, actions);
             }
@@ -271,9 +271,9 @@ impl World {
             stages: &self.stages,
             bake: self.bake,
             live: self.live(),
-            unreadable: self.is_too_large.then(|| ("TooLarge", "over 1 MiB".to_owned())),
+            render_failure: self.is_too_large.then(|| ("TooLarge", "over 1 MiB".to_owned())),
             stored: self.status.clone(),
-            publications: self.publications(self.status.as_ref().map_or(i64::MAX, good_revision)),
+            publications: self.publications(self.status.as_ref().map_or(i64::MAX, last_good_revision)),
             config_maps: self.config_maps.clone(),
         };
         self.with_facts(|facts| plan(&observed, facts))
@@ -288,13 +288,15 @@ impl World {
         let mut writes = usize::from(self.status.as_ref() != Some(&status));
         self.status = Some(status.clone());
         for step in actions.steps {
-            if writes >= self.lifetime {
+            if writes >= self.write_limit {
                 return;
             }
             writes += 1;
             match step {
-                Step::Write(Write::Nothing) => {}
-                Step::Write(Write::Create(map) | Write::Replace(map, _) | Write::Renew(map)) => {
+                Step::Write(ConfigMapWrite::UpToDate) => {}
+                Step::Write(
+                    ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
+                ) => {
                     self.config_maps.insert(map.name_any(), *map);
                 }
                 Step::Restart { workload, restart, .. } => {
@@ -309,16 +311,16 @@ impl World {
                 Step::DeletePod { uid, .. } => self.workloads[1].pods.retain(|pod| pod.uid.to_string() != uid),
                 Step::Undo { id, cause, .. } => {
                     let is_repeated = self.undone.contains_key(&index_of(&id));
-                    let refusal = self.auto_undo(&id, cause);
+                    let rejection = self.auto_undo(&id, cause);
                     // Killed between the undo and its record, the operator sends it again.
-                    if writes < self.lifetime || is_repeated || refusal.is_some() {
-                        record_undo(&mut status, id.as_str(), refusal);
+                    if writes < self.write_limit || is_repeated || rejection.is_some() {
+                        record_undo(&mut status, id.as_str(), rejection);
                     }
                 }
             }
             self.status = Some(status.clone());
         }
-        let kept = snapshots(&status);
+        let kept = required_snapshots(&status);
         self.config_maps
             .retain(|name, _| !name.contains("-rev-") || kept.contains(name));
     }
@@ -326,7 +328,7 @@ impl World {
     fn reconcile_watch(&mut self) {
         let (settings, stored) = self.watch.clone().expect("a watch");
         let observed = watch::Observed {
-            path: OWN,
+            path: OWN_PATH,
             settings: &settings,
             publications: self.publications(stored.delivered_revision),
             stored,
@@ -336,8 +338,8 @@ impl World {
             let Step::Undo { id, cause, .. } = step else {
                 unreachable!("a watch only undoes: {step:?}")
             };
-            let refusal = self.auto_undo(&id, cause);
-            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), refusal);
+            let rejection = self.auto_undo(&id, cause);
+            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), rejection);
         }
         self.watch = Some((settings, next));
     }
@@ -362,7 +364,7 @@ impl World {
             self.workloads[index].tick(&values, self.now);
         }
         let is_alarming = self.prometheus == Prometheus::Alarming;
-        let has_errors = |fake: &Fake| is_alarming || fake.pods.iter().any(|pod| pod.has(ERRORS));
+        let has_errors = |fake: &FakeWorkload| is_alarming || fake.pods.iter().any(|pod| pod.has(ERRORS));
         self.errors.push(self.workloads.each_ref().map(has_errors));
     }
 
@@ -379,16 +381,16 @@ impl World {
 
     /// Runs until `is_so`, and gives the seconds that it took.
     #[track_caller]
-    pub(super) fn until(&mut self, is_so: impl Fn(&Self) -> bool) -> usize {
+    pub(super) fn run_until(&mut self, predicate: impl Fn(&Self) -> bool) -> usize {
         for seconds in 0..700 {
-            if is_so(self) {
+            if predicate(self) {
                 return seconds;
             }
             self.run(1);
         }
         unreachable!(
             "it never came to that: {} {:#?} {:#?}",
-            self.said(),
+            self.delivery(),
             self.status,
             self.watch
         )
@@ -403,18 +405,18 @@ impl World {
     }
 
     /// Reason and message of the namespace's `Delivered` condition.
-    pub(super) fn said(&self) -> String {
-        let report = delivery::of_namespace(&self.namespace_status()).expect("it is adopted");
+    pub(super) fn delivery(&self) -> String {
+        let report = delivery::namespace_report(&self.namespace_status()).expect("it is adopted");
         format!("{:?}: {}", report.reason, report.message)
     }
 
     /// The same for the request at `index`.
-    pub(super) fn said_of(&self, index: u64) -> String {
-        let change = Change {
-            revision: revision(index),
-            origin: Origin::Own,
+    pub(super) fn delivery_of(&self, index: u64) -> String {
+        let change = PublishedChange {
+            revision: to_revision(index),
+            origin: ValueOrigin::Own,
         };
-        let report = delivery::of_change(&self.namespace_status(), change).expect("it is adopted");
+        let report = delivery::change_report(&self.namespace_status(), change).expect("it is adopted");
         format!("{:?}: {}", report.reason, report.message)
     }
 
@@ -424,8 +426,8 @@ impl World {
         let runs_live = self.workloads.iter().all(|fake| {
             fake.observed(self.now).available == fake.spec.desired && fake.pods.iter().all(|pod| pod.values == live)
         });
-        let is_over = |said: String| said.starts_with("Delivered") || said.starts_with("Untested");
-        runs_live && is_over(self.said()) && self.plan().1.steps.is_empty()
+        let is_over = |summary: String| summary.starts_with("Delivered") || summary.starts_with("Untested");
+        runs_live && is_over(self.delivery()) && self.plan().1.steps.is_empty()
     }
 
     pub(super) fn restarts(&self) -> [usize; 2] {
@@ -437,9 +439,9 @@ impl World {
     }
 
     #[track_caller]
-    pub(super) fn assert_says(&self, reason: &str, part: &str) {
-        let said = self.said();
-        assert!(said.starts_with(reason) && said.contains(part), "{said}");
+    pub(super) fn assert_delivery(&self, reason: &str, part: &str) {
+        let summary = self.delivery();
+        assert!(summary.starts_with(reason) && summary.contains(part), "{summary}");
     }
 }
 

@@ -1,24 +1,24 @@
 //! Watches of workloads that read over HTTP.
 
-use super::simulation::{DEADLINE, OWN, PARENT, Prometheus, World};
+use super::simulation::{DEADLINE, OWN_PATH, PARENT_PATH, Prometheus, World};
 use super::workloads::{BAD, ERRORS, FLAPS, HANGS};
 
 #[test]
-fn a_harmful_change_is_undone_without_a_restart_also_if_it_is_noticed_late() {
+fn harmful_change_is_undone_even_if_noticed_late() {
     for (value, why) in [
         (BAD, "crash-looping"),
         (ERRORS, "check errors is 1"),
         (HANGS, "deadline"),
         (FLAPS, "lost readiness"),
     ] {
-        for unseen in [0, 90] {
+        for downtime in [0, 90] {
             let mut world = World::watching();
-            let change = world.publish(OWN, "colour", value);
-            (0..unseen).for_each(|_| world.tick());
-            assert!(world.until(|world| world.undone() == [change]) < 60, "{value}");
+            let change = world.publish(OWN_PATH, "colour", value);
+            (0..downtime).for_each(|_| world.tick());
+            assert!(world.run_until(|world| world.undone() == [change]) < 60, "{value}");
             let cause = &world.undone[&change];
             assert!(cause.starts_with("watch failed: ") && cause.contains(why), "{cause}");
-            world.until(|world| world.said().starts_with("Delivered"));
+            world.run_until(|world| world.delivery().starts_with("Delivered"));
             assert_eq!(world.restarts(), [0, 0]);
         }
     }
@@ -27,29 +27,29 @@ fn a_harmful_change_is_undone_without_a_restart_also_if_it_is_noticed_late() {
 #[test]
 fn each_change_bakes_from_its_own_publish() {
     let mut world = World::watching();
-    let first = world.publish(OWN, "colour", "red");
+    let first = world.publish(OWN_PATH, "colour", "red");
     world.run(300);
-    let second = world.publish(OWN, "size", "large");
-    let took = world.until(|world| world.said_of(first).starts_with("Delivered"));
+    let second = world.publish(OWN_PATH, "size", "large");
+    let took = world.run_until(|world| world.delivery_of(first).starts_with("Delivered"));
     assert!((300..305).contains(&took), "{took} s");
-    assert!(world.said_of(second).starts_with("Baking"));
+    assert!(world.delivery_of(second).starts_with("Baking"));
 }
 
 #[test]
-fn an_earlier_change_is_spared_once_it_has_been_healthy_for_a_default_soak() {
+fn earlier_change_healthy_for_default_soak_is_not_undone() {
     for (gap, is_spared) in [(30, false), (130, true)] {
         let mut world = World::watching();
-        let good = world.publish(OWN, "colour", "red");
+        let good = world.publish(OWN_PATH, "colour", "red");
         world.run(gap);
-        let bad = world.publish(OWN, "size", BAD);
+        let bad = world.publish(OWN_PATH, "size", BAD);
         world.run(200);
         assert_eq!(world.undone(), if is_spared { vec![bad] } else { vec![good, bad] });
-        world.until(|world| world.said().starts_with("Delivered"));
+        world.run_until(|world| world.delivery().starts_with("Delivered"));
     }
 }
 
 #[test]
-fn what_was_failing_before_or_is_inherited_undoes_nothing() {
+fn prior_or_inherited_failure_undoes_nothing() {
     type Cause = fn(&mut World);
     let causes: [(Cause, &str, &str); 4] = [
         (
@@ -68,7 +68,7 @@ fn what_was_failing_before_or_is_inherited_undoes_nothing() {
             "connection refused",
         ),
         (
-            |world| _ = world.publish(PARENT, "level", BAD),
+            |world| _ = world.publish(PARENT_PATH, "level", BAD),
             "RolloutFailed",
             "unhealthy before",
         ),
@@ -77,48 +77,48 @@ fn what_was_failing_before_or_is_inherited_undoes_nothing() {
         let mut world = World::watching();
         cause(&mut world);
         world.run(10);
-        world.publish(OWN, "colour", "red");
+        world.publish(OWN_PATH, "colour", "red");
         world.run(3 * DEADLINE);
-        world.assert_says(reason, why);
+        world.assert_delivery(reason, why);
         assert!(world.undone.is_empty());
     }
 }
 
 #[test]
-fn a_failure_without_auto_undo_stays_until_the_change_is_replaced() {
+fn failure_without_auto_undo_persists_until_replaced() {
     let mut world = World::watching();
-    let bad = world.publish_for_good("colour", BAD);
+    let bad = world.publish_without_auto_undo("colour", BAD);
     world.run(650);
-    world.assert_says("RolloutFailed", "no change with autoUndo");
-    let fix = world.publish(OWN, "colour", "green");
+    world.assert_delivery("RolloutFailed", "no change with autoUndo");
+    let fix = world.publish(OWN_PATH, "colour", "green");
     world.run(200);
-    world.until(|world| world.said_of(fix).starts_with("Delivered"));
-    assert!(world.said_of(bad).starts_with("Replaced") && world.undone.is_empty());
+    world.run_until(|world| world.delivery_of(fix).starts_with("Delivered"));
+    assert!(world.delivery_of(bad).starts_with("Replaced") && world.undone.is_empty());
 }
 
 #[test]
-fn a_workload_that_is_restarted_for_the_publish_still_undoes_it() {
+fn workload_restarted_for_publish_still_undoes_it() {
     let mut world = World::watching();
-    let change = world.publish(OWN, "colour", ERRORS);
+    let change = world.publish(OWN_PATH, "colour", ERRORS);
     (world.workloads[0].spec.restart, world.workloads[0].spec.is_observed) = (Some("2-a".to_owned()), false);
-    world.until(|world| world.undone() == [change]);
+    world.run_until(|world| world.undone() == [change]);
 }
 
 #[test]
-fn a_later_change_neither_hides_an_unproven_one_nor_is_undone_for_a_failed_one() {
+fn later_change_neither_masks_nor_inherits_earlier_failure() {
     let mut world = World::watching();
     world.prometheus = Prometheus::Down;
-    let first = world.publish(OWN, "colour", ERRORS);
+    let first = world.publish(OWN_PATH, "colour", ERRORS);
     world.run(200);
-    world.publish(OWN, "size", "large");
+    world.publish(OWN_PATH, "size", "large");
     world.run(5);
     world.prometheus = Prometheus::Up;
-    world.until(|world| world.undone.contains_key(&first));
+    world.run_until(|world| world.undone.contains_key(&first));
     for delay in 0..24 {
         let mut world = World::watching();
-        world.publish_for_good("colour", FLAPS);
+        world.publish_without_auto_undo("colour", FLAPS);
         world.run(60 + delay);
-        world.publish(OWN, "size", "large");
+        world.publish(OWN_PATH, "size", "large");
         world.run(100);
         assert!(world.undone.is_empty(), "after {delay} s");
     }

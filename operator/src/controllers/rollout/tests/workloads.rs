@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use confman_crds::{WorkloadKind, WorkloadRef};
 use jiff::Timestamp;
 
-use crate::controllers::rollout::facts::{Exit, Pod, PodState, Workload};
+use crate::controllers::rollout::facts::{ContainerExit, Pod, PodState, Workload};
 
 /// Containers exit at once.
 pub(super) const BAD: &str = "bad";
@@ -54,12 +54,12 @@ impl FakePod {
 
 /// Something that keeps new pods from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Obstacle {
+pub(super) enum SchedulingFault {
     Quota,
     NoNode,
 }
 
-pub(super) struct Fake {
+pub(super) struct FakeWorkload {
     pub(super) name: WorkloadRef,
     pub(super) config_map: &'static str,
     /// All but the counts and the pods.
@@ -68,17 +68,17 @@ pub(super) struct Fake {
     pub(super) restarts: usize,
     /// Its pods crash whatever their values are.
     pub(super) is_broken: bool,
-    pub(super) obstacle: Option<Obstacle>,
+    pub(super) fault: Option<SchedulingFault>,
     /// A policy denies its restart.
     pub(super) is_denied: bool,
     /// Its pods read over HTTP, and so follow a change while they run.
     pub(super) reads_live: bool,
     /// When a container exited, or was unready after it had been ready, or hung; with the values that it ran.
     pub(super) incidents: Vec<(i64, Values)>,
-    uids: usize,
+    last_uid: usize,
 }
 
-impl Fake {
+impl FakeWorkload {
     pub(super) fn new(name: WorkloadRef, config_map: &'static str) -> Self {
         Self {
             name,
@@ -92,20 +92,20 @@ impl Fake {
             pods: Vec::new(),
             restarts: 0,
             is_broken: false,
-            obstacle: None,
+            fault: None,
             is_denied: false,
             reads_live: false,
             incidents: Vec::new(),
-            uids: 0,
+            last_uid: 0,
         }
     }
 
-    fn lifetime(&self, pod: &FakePod) -> Option<i64> {
+    fn seconds_until_exit(&self, pod: &FakePod) -> Option<i64> {
         let dies_at_once = self.is_broken || pod.has(BAD) || (pod.has(BAD_IN_MAIN) && self.config_map == "shop");
         let lifetimes = [(dies_at_once, 2), (pod.has(SLOW), 7), (pod.has(LATE), 35)];
         lifetimes
             .into_iter()
-            .find_map(|(is_so, seconds)| is_so.then_some(seconds))
+            .find_map(|(applies, seconds)| applies.then_some(seconds))
     }
 
     fn view(&self, pod: &FakePod, now: i64) -> Pod {
@@ -121,26 +121,26 @@ impl Fake {
             uid: pod.uid.to_string(),
             restart: pod.restart.clone(),
             state,
-            why: why.to_owned(),
+            message: why.to_owned(),
             is_ready: pod.is_ready,
-            created: at(pod.created),
-            changed: at(pod.changed),
-            exit: (pod.exits > 0).then(|| Exit {
-                started: at(pod.exited_run),
-                why: "it exited".to_owned(),
+            created_at: at(pod.created),
+            changed_at: at(pod.changed),
+            last_exit: (pod.exits > 0).then(|| ContainerExit {
+                started_at: at(pod.exited_run),
+                message: "it exited".to_owned(),
             }),
         }
     }
 
     pub(super) fn observed(&self, now: i64) -> Workload {
-        let count = |is_so: &dyn Fn(&FakePod) -> bool| self.pods.iter().map(|pod| i32::from(is_so(pod))).sum();
+        let count = |predicate: &dyn Fn(&FakePod) -> bool| self.pods.iter().map(|pod| i32::from(predicate(pod))).sum();
         let updated = count(&|pod| pod.restart == self.spec.restart);
-        let is_refused = self.obstacle == Some(Obstacle::Quota) && updated < self.spec.desired;
+        let is_over_quota = self.fault == Some(SchedulingFault::Quota) && updated < self.spec.desired;
         Workload {
             total: count(&|_| true),
             updated,
             available: count(&|pod| pod.is_ready),
-            create_error: is_refused.then(|| "exceeded quota".to_owned()),
+            create_error: is_over_quota.then(|| "exceeded quota".to_owned()),
             pods: Some(self.pods.iter().map(|pod| self.view(pod, now)).collect()),
             ..self.spec.clone()
         }
@@ -158,7 +158,7 @@ impl Fake {
 
     fn run(&mut self, pod: &mut FakePod, values: &Values, now: i64) {
         let Some(started) = pod.started else {
-            if self.obstacle != Some(Obstacle::NoNode) {
+            if self.fault != Some(SchedulingFault::NoNode) {
                 (pod.started, pod.changed, pod.values) = (Some(now), now, values.clone());
             }
             return;
@@ -166,7 +166,9 @@ impl Fake {
         if self.reads_live {
             pod.values.clone_from(values);
         }
-        let has_exited = self.lifetime(pod).is_some_and(|lifetime| now - started >= lifetime);
+        let has_exited = self
+            .seconds_until_exit(pod)
+            .is_some_and(|lifetime| now - started >= lifetime);
         let is_flapping = pod.has(FLAPS) && (now - started) % 8 >= 6;
         let is_ready = !(has_exited || is_flapping || pod.has(HANGS) || now < pod.unready_until);
         if !is_ready {
@@ -192,16 +194,16 @@ impl Fake {
             .iter()
             .any(|pod| !pod.is_ready && (is_ordered || !is_old(pod)));
         let desired = usize::try_from(self.spec.desired).expect("a count");
-        let can_create = self.obstacle != Some(Obstacle::Quota);
-        if self.pods.len() == desired && !waits && self.spec.hold.is_none() && can_create {
+        let can_create = self.fault != Some(SchedulingFault::Quota);
+        if self.pods.len() == desired && !waits && self.spec.update_blocker.is_none() && can_create {
             let old = self.pods.iter().position(is_old);
             old.map(|position| self.pods.remove(position));
         }
         self.pods.truncate(desired);
         if self.pods.len() < desired && can_create {
-            self.uids += 1;
+            self.last_uid += 1;
             self.pods.push(FakePod {
-                uid: self.uids,
+                uid: self.last_uid,
                 restart: self.spec.restart.clone(),
                 created: now,
                 changed: now,

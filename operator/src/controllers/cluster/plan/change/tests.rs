@@ -7,30 +7,30 @@ use k8s_openapi::api::core::v1::Secret;
 use serde_json::json;
 
 use super::*;
-use crate::controllers::cluster::members::{is_available, pods};
-use crate::controllers::cluster::model::{Act, ClaimSeen, Loss, PodSeen, Step, Tracked};
+use crate::controllers::cluster::members::{has_quorum, required_pod_count};
+use crate::controllers::cluster::model::{NodeLoss, ObservedClaim, ObservedPod, Operation, PrunableObject, Step};
 use crate::controllers::cluster::plan::plan;
-use crate::controllers::cluster::plan::tests::observed;
+use crate::controllers::cluster::plan::tests::starting_cluster;
 use crate::controllers::cluster::resources::metadata;
-use crate::controllers::cluster::resources::settings::{self, SETTINGS};
-use crate::controllers::cluster::resources::unowned::{labels, secrets};
-use crate::names::Names;
-use crate::node_client::courier::NodeAddress;
+use crate::controllers::cluster::resources::prune_protection::{prunable_secrets, secret_labels};
+use crate::controllers::cluster::resources::settings::{self, SETTINGS_ANNOTATION};
+use crate::names::ClusterNames;
+use crate::node_client::clients::NodeAddress;
 
 /// Index of the last entry of everybody's log.
-const LAST: u64 = 5000;
+const LAST_LOG_INDEX: u64 = 5000;
 
 fn member(ordinal: usize, role: MemberRole) -> MemberStatus {
     MemberStatus {
         node_id: format!("id-{ordinal}"),
         address: format!("node-{ordinal}:1"),
         role,
-        matched_index: Some(LAST),
+        matched_index: Some(LAST_LOG_INDEX),
     }
 }
 
 /// What the node `ordinal` of a cluster says whose first `members` nodes vote; the first one leads.
-fn answer(ordinal: usize, members: usize) -> NodeStatus {
+fn node_status(ordinal: usize, members: usize) -> NodeStatus {
     let role = |ordinal| {
         if ordinal == 0 {
             MemberRole::Leader
@@ -46,9 +46,9 @@ fn answer(ordinal: usize, members: usize) -> NodeStatus {
         role: if is_member { role(ordinal) } else { MemberRole::Learner },
         term: u64::from(is_member),
         leader: is_member.then(|| "id-0".to_owned()),
-        last_log_index: if is_member { LAST } else { 0 },
+        last_log_index: if is_member { LAST_LOG_INDEX } else { 0 },
         last_log_term: u64::from(is_member),
-        last_applied_index: if is_member { LAST } else { 0 },
+        last_applied_index: if is_member { LAST_LOG_INDEX } else { 0 },
         members: (0..members)
             .filter(|_| is_member)
             .map(|ordinal| member(ordinal, role(ordinal)))
@@ -59,91 +59,91 @@ fn answer(ordinal: usize, members: usize) -> NodeStatus {
 }
 
 /// A cluster that does well: `members` vote, `wanted` are wanted, and a pod runs for each of both.
-pub(crate) fn cluster(members: usize, wanted: usize) -> Observed {
-    let count = members.max(wanted);
-    let mut observed = observed();
-    observed.cluster.spec.replicas = i32::try_from(wanted).expect("a few");
+pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
+    let count = members.max(desired);
+    let mut observed = starting_cluster();
+    observed.cluster.spec.replicas = i32::try_from(desired).expect("a few");
     observed.cluster.status = Some(ConfmanClusterStatus {
         cluster_id: Some("cluster-1".to_owned()),
         ..ConfmanClusterStatus::default()
     });
     let settings = settings::digest(&observed.cluster.spec);
     let set = json!({"metadata": {"generation": 2}, "status": {"replicas": count, "observedGeneration": 2}, "spec": {
-        "selector": {}, "serviceName": "demo-peers", "template": {"metadata": {"annotations": {SETTINGS: settings}}}}});
+        "selector": {}, "serviceName": "demo-peers", "template": {"metadata": {"annotations": {SETTINGS_ANNOTATION: settings}}}}});
     observed.stateful_set = Some(serde_json::from_value(set).expect("a StatefulSet"));
     let node = |ordinal| NodeAddress {
         pod: format!("demo-{ordinal}"),
         courier_url: format!("https://node-{ordinal}:2"),
         peer_address: format!("node-{ordinal}:1"),
     };
-    let pod = |ordinal| PodSeen {
+    let pod = |ordinal| ObservedPod {
         uid: format!("uid-{ordinal}"),
-        settings: Some(settings.clone()),
+        settings_digest: Some(settings.clone()),
         cluster_id: Some("cluster-1".to_owned()),
-        machine: None,
+        kubernetes_node: None,
         is_running: true,
-        is_going: false,
-        obstacle: None,
+        is_terminating: false,
+        startup_problem: None,
     };
     observed.nodes = (0..count).map(node).collect();
     observed.pods = (0..count).map(|ordinal| Some(pod(ordinal))).collect();
     observed.claims = vec![None; count];
-    observed.silent = vec![None; count];
-    observed.lost = vec![None; count];
-    observed.answers = (0..count).map(|ordinal| Some(answer(ordinal, members))).collect();
+    observed.unreachable_for = vec![None; count];
+    observed.losses = vec![None; count];
+    observed.node_statuses = (0..count).map(|ordinal| Some(node_status(ordinal, members))).collect();
     observed
 }
 
 /// The same with something else about it.
-pub(crate) fn with(mut observed: Observed, change: impl FnOnce(&mut Observed)) -> Observed {
+pub(crate) fn modified(mut observed: Observed, change: impl FnOnce(&mut Observed)) -> Observed {
     change(&mut observed);
     observed
 }
 
 /// The nodes of these ordinals do not answer.
-fn silent(mut observed: Observed, ordinals: &[usize]) -> Observed {
+fn with_unreachable(mut observed: Observed, ordinals: &[usize]) -> Observed {
     for ordinal in ordinals {
-        observed.answers[*ordinal] = None;
+        observed.node_statuses[*ordinal] = None;
     }
     observed
 }
 
 /// A claim without a storage class.
-pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ClaimSeen {
-    ClaimSeen {
+pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ObservedClaim {
+    ObservedClaim {
         requested: requested.to_owned(),
-        class: None,
+        storage_class: None,
         capacity: capacity.map(str::to_owned),
         volume: None,
         is_lost: false,
-        is_tracked: false,
+        is_prunable: false,
     }
 }
 
 /// Pods of these ordinals were made with earlier settings.
-fn outdated(observed: Observed, ordinals: &[usize]) -> Observed {
-    with(observed, |observed| {
+fn with_outdated_pods(observed: Observed, ordinals: &[usize]) -> Observed {
+    modified(observed, |observed| {
         for ordinal in ordinals {
-            observed.pods[*ordinal].as_mut().expect("a pod").settings = Some("earlier".to_owned());
+            observed.pods[*ordinal].as_mut().expect("a pod").settings_digest = Some("earlier".to_owned());
         }
     })
 }
 
-fn outline(observed: &Observed) -> String {
-    let act = |act: &Act| match act {
-        Act::AddMember { pod, .. } => format!("add {pod}"),
-        Act::RemoveMember { pod, .. } => format!("remove {pod}"),
-        Act::MoveLeader { pod } => format!("move leader from {pod}"),
-        Act::ReplacePod { pod, .. } => format!("replace {pod}"),
-        Act::RenewVolume { pod, .. } => format!("renew volume of {pod}"),
-        Act::GrowVolume { claim, size } => format!("grow {claim} to {size}"),
-        Act::RemakeStatefulSet => "remake StatefulSet".to_owned(),
+fn describe_changes(observed: &Observed) -> String {
+    let operation = |operation: &Operation| match operation {
+        Operation::AddMember { pod, .. } => format!("add {pod}"),
+        Operation::RemoveMember { pod, .. } => format!("remove {pod}"),
+        Operation::TransferLeadership { pod } => format!("move leader from {pod}"),
+        Operation::ReplacePod { pod, .. } => format!("replace {pod}"),
+        Operation::RenewVolume { pod, .. } => format!("renew volume of {pod}"),
+        Operation::GrowVolume { claim, size } => format!("grow {claim} to {size}"),
+        Operation::RecreateStatefulSet => "remake StatefulSet".to_owned(),
     };
-    let change = |change: &Change| {
-        let acts: Vec<_> = change.acts.iter().map(act).collect();
-        format!("[{}] {}: {}", acts.join(", "), change.reason, change.message)
+    let change = |change: &PendingChange| {
+        let operations: Vec<_> = change.operations.iter().map(operation).collect();
+        format!("[{}] {}: {}", operations.join(", "), change.reason, change.message)
     };
-    let changes: Vec<_> = next(observed).iter().map(change).collect();
+    let changes: Vec<_> = pending_changes(observed).iter().map(change).collect();
     if changes.is_empty() {
         return "nothing".to_owned();
     }
@@ -151,123 +151,133 @@ fn outline(observed: &Observed) -> String {
 }
 
 #[test]
-fn each_number_of_members_has_its_next_step() {
-    let learner = with(cluster(2, 3), |observed| {
-        let leader = observed.answers[0].as_mut().expect("it answers");
+fn scaling_plans_next_membership_change() {
+    let learner = modified(running_cluster(2, 3), |observed| {
+        let leader = observed.node_statuses[0].as_mut().expect("it answers");
         leader.members[1].role = MemberRole::Learner;
     });
-    let removed = with(cluster(1, 3), |observed| {
+    let removed = modified(running_cluster(1, 3), |observed| {
         let old = NodeStatus {
-            members: answer(1, 3).members,
-            ..answer(1, 1)
+            members: node_status(1, 3).members,
+            ..node_status(1, 1)
         };
-        observed.answers[1] = Some(old);
+        observed.node_statuses[1] = Some(old);
     });
-    let behind = with(cluster(3, 5), |observed| {
-        let leader = observed.answers[0].as_mut().expect("it answers");
-        leader.members[2].matched_index = Some(LAST - 2000);
+    let behind = modified(running_cluster(3, 5), |observed| {
+        let leader = observed.node_statuses[0].as_mut().expect("it answers");
+        leader.members[2].matched_index = Some(LAST_LOG_INDEX - 2000);
     });
     let situations = vec![
-        ("as many as are wanted", cluster(3, 3)),
-        ("one, and three are wanted", cluster(1, 3)),
-        ("one, and the last of three does not start", silent(cluster(1, 3), &[2])),
+        ("as many as are wanted", running_cluster(3, 3)),
+        ("one, and three are wanted", running_cluster(1, 3)),
+        (
+            "one, and the last of three does not start",
+            with_unreachable(running_cluster(1, 3), &[2]),
+        ),
         ("a second one joins", learner),
-        ("two, and the third is there", cluster(2, 3)),
+        ("two, and the third is there", running_cluster(2, 3)),
         ("three, and five are wanted while one is behind", behind),
         ("the volume of a removed member", removed),
-        ("five, and three are wanted", cluster(5, 3)),
-        ("four, and three are wanted", cluster(4, 3)),
-        ("three, and one is wanted while that leads", cluster(3, 1)),
-        ("no leader answers", silent(cluster(3, 1), &[0])),
+        ("five, and three are wanted", running_cluster(5, 3)),
+        ("four, and three are wanted", running_cluster(4, 3)),
+        ("three, and one is wanted while that leads", running_cluster(3, 1)),
+        ("no leader answers", with_unreachable(running_cluster(3, 1), &[0])),
     ];
-    let lines = situations
-        .into_iter()
-        .map(|(name, observed)| format!("{name} ({} pods): {}", pods(&observed), outline(&observed)));
+    let lines = situations.into_iter().map(|(name, observed)| {
+        format!(
+            "{name} ({} pods): {}",
+            required_pod_count(&observed),
+            describe_changes(&observed)
+        )
+    });
     let lines: Vec<_> = lines.collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn pods_with_earlier_settings_are_replaced_one_at_a_time_and_the_leader_last() {
-    let three = || cluster(3, 3);
-    let going = with(outdated(three(), &[0, 1]), |observed| {
-        observed.pods[2].as_mut().expect("a pod").is_going = true;
+fn rolling_update_replaces_one_pod_leader_last() {
+    let three = || running_cluster(3, 3);
+    let terminating = modified(with_outdated_pods(three(), &[0, 1]), |observed| {
+        observed.pods[2].as_mut().expect("a pod").is_terminating = true;
     });
-    let stopping = with(outdated(three(), &[0]), |observed| {
-        observed.pods[0].as_mut().expect("a pod").is_going = true;
+    let stopping = modified(with_outdated_pods(three(), &[0]), |observed| {
+        observed.pods[0].as_mut().expect("a pod").is_terminating = true;
     });
-    let electing = with(outdated(three(), &[0]), |observed| {
-        for answer in observed.answers.iter_mut().flatten() {
+    let electing = modified(with_outdated_pods(three(), &[0]), |observed| {
+        for answer in observed.node_statuses.iter_mut().flatten() {
             answer.role = MemberRole::Follower;
         }
     });
-    let starting = silent(outdated(three(), &[0, 1]), &[2]);
-    let ill = silent(outdated(three(), &[0, 1, 2]), &[1]);
-    let idle = with(outdated(three(), &[0, 1, 2]), |observed| {
+    let starting = with_unreachable(with_outdated_pods(three(), &[0, 1]), &[2]);
+    let unhealthy = with_unreachable(with_outdated_pods(three(), &[0, 1, 2]), &[1]);
+    let idle = modified(with_outdated_pods(three(), &[0, 1, 2]), |observed| {
         for ordinal in [1, 2] {
             observed.pods[ordinal].as_mut().expect("a pod").is_running = false;
-            observed.answers[ordinal] = None;
+            observed.node_statuses[ordinal] = None;
         }
     });
-    let template = with(outdated(three(), &[0, 1, 2]), |observed| {
+    let template = modified(with_outdated_pods(three(), &[0, 1, 2]), |observed| {
         observed.stateful_set.as_mut().expect("it is there").metadata.generation = Some(3);
     });
-    let joining = outdated(cluster(3, 5), &[0, 1, 2, 4]);
+    let joining = with_outdated_pods(running_cluster(3, 5), &[0, 1, 2, 4]);
     let situations = vec![
-        ("all are outdated", outdated(three(), &[0, 1, 2])),
-        ("the last one is on its way out", going),
+        ("all are outdated", with_outdated_pods(three(), &[0, 1, 2])),
+        ("the last one is on its way out", terminating),
         ("the new one starts", starting),
-        ("the leader is left", outdated(three(), &[0])),
+        ("the leader is left", with_outdated_pods(three(), &[0])),
         ("the leader stops, and still serves", stopping),
         ("the leader is left, and nobody leads for a moment", electing),
-        ("the only node", outdated(cluster(1, 1), &[0])),
-        ("one that is outdated does not answer", ill),
+        ("the only node", with_outdated_pods(running_cluster(1, 1), &[0])),
+        ("one that is outdated does not answer", unhealthy),
         ("two do not even run", idle),
         ("the StatefulSet is behind", template),
         ("two join as well", joining),
     ];
     let lines = situations
         .into_iter()
-        .map(|(name, observed)| format!("{name}: {}", outline(&observed)));
+        .map(|(name, observed)| format!("{name}: {}", describe_changes(&observed)));
     let lines: Vec<_> = lines.collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn a_lost_volume_is_replaced_while_the_others_do_well() {
-    let lost = |members: usize, loss: &Loss, ordinals: &[usize]| {
-        let mut observed = silent(cluster(members, members), ordinals);
-        observed.lost[members - 1] = Some(loss.clone());
-        outline(&observed)
+fn lost_volume_is_replaced_only_if_others_healthy() {
+    let lost = |members: usize, loss: &NodeLoss, ordinals: &[usize]| {
+        let mut observed = with_unreachable(running_cluster(members, members), ordinals);
+        observed.losses[members - 1] = Some(loss.clone());
+        describe_changes(&observed)
     };
-    let machine = Loss::Machine("worker-2".to_owned());
+    let machine = NodeLoss::HostNotReady("worker-2".to_owned());
     let lines = [
-        lost(3, &Loss::Volume, &[2]),
-        lost(5, &Loss::Volume, &[4, 3]),
-        lost(3, &Loss::Volume, &[2, 1]),
-        lost(1, &Loss::Volume, &[0]),
+        lost(3, &NodeLoss::VolumeLost, &[2]),
+        lost(5, &NodeLoss::VolumeLost, &[4, 3]),
+        lost(3, &NodeLoss::VolumeLost, &[2, 1]),
+        lost(1, &NodeLoss::VolumeLost, &[0]),
         lost(3, &machine, &[2]),
     ];
     insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]
-fn the_only_voter_gets_new_settings_after_those_that_are_wanted_have_joined() {
-    let observed = with(cluster(1, 3), |observed| {
-        observed.answers[1..].fill(None);
-        observed.pods[0].as_mut().expect("it is there").settings = Some("earlier".to_owned());
+fn single_voter_restart_waits_for_scale_up() {
+    let observed = modified(running_cluster(1, 3), |observed| {
+        observed.node_statuses[1..].fill(None);
+        observed.pods[0].as_mut().expect("it is there").settings_digest = Some("earlier".to_owned());
     });
-    let acts: Vec<_> = next(&observed).into_iter().flat_map(|change| change.acts).collect();
+    let acts: Vec<_> = pending_changes(&observed)
+        .into_iter()
+        .flat_map(|change| change.operations)
+        .collect();
     assert_eq!(acts, []);
 }
 
 #[test]
-fn two_lost_volumes_of_five_do_not_wait_for_each_other() {
-    let observed = with(cluster(5, 5), |observed| {
-        observed.answers[3..].fill(None);
-        observed.lost[3..].fill(Some(Loss::Volume));
+fn two_lost_volumes_of_five_do_not_deadlock() {
+    let observed = modified(running_cluster(5, 5), |observed| {
+        observed.node_statuses[3..].fill(None);
+        observed.losses[3..].fill(Some(NodeLoss::VolumeLost));
     });
-    let planned = outline(&observed);
+    let planned = describe_changes(&observed);
     assert!(
         planned.contains("demo-3 is lost, and it gets an empty one"),
         "{planned}"
@@ -275,9 +285,9 @@ fn two_lost_volumes_of_five_do_not_wait_for_each_other() {
 }
 
 #[test]
-fn volumes_grow_and_the_next_ones_are_as_large() {
+fn larger_size_expands_template_and_existing_claims() {
     let sized = |template: &str, sizes: [(&str, &str); 3]| {
-        let mut observed = with(cluster(3, 3), |observed| {
+        let mut observed = modified(running_cluster(3, 3), |observed| {
             observed.cluster.spec.storage.size = "20Gi".to_owned();
         });
         let claims = json!([{"spec": {"resources": {"requests": {"storage": template}}}}]);
@@ -290,7 +300,7 @@ fn volumes_grow_and_the_next_ones_are_as_large() {
         observed.claims = sizes
             .map(|(requested, capacity)| Some(claim(requested, Some(capacity))))
             .into();
-        outline(&observed)
+        describe_changes(&observed)
     };
     let lines = [
         sized("10Gi", [("10Gi", "10Gi"); 3]),
@@ -302,17 +312,17 @@ fn volumes_grow_and_the_next_ones_are_as_large() {
 }
 
 #[test]
-fn volumes_of_no_cluster_yet_are_made_again_as_the_spec_says_now() {
+fn unused_volumes_are_recreated_to_match_spec() {
     let storage = |size: &str, class: Option<&str>| Storage {
         size: size.to_owned(),
         storage_class_name: class.map(str::to_owned),
     };
     // Three claims without a volume, of which the first has one by now.
-    let asked = |wanted: Storage, template: &Storage, claims: &Storage| {
-        let mut observed = with(cluster(3, 3), |observed| {
-            (observed.answers, observed.cluster.spec.storage) = (vec![None; 3], wanted);
-            let claim = ClaimSeen {
-                class: claims.storage_class_name.clone(),
+    let with_storage = |desired: Storage, template: &Storage, claims: &Storage| {
+        let mut observed = modified(running_cluster(3, 3), |observed| {
+            (observed.node_statuses, observed.cluster.spec.storage) = (vec![None; 3], desired);
+            let claim = ObservedClaim {
+                storage_class: claims.storage_class_name.clone(),
                 ..claim(&claims.size, None)
             };
             observed.claims = vec![Some(claim); 3];
@@ -324,14 +334,18 @@ fn volumes_of_no_cluster_yet_are_made_again_as_the_spec_says_now() {
         set.expect("a spec").volume_claim_templates = Some(serde_json::from_value(template).expect("claims"));
         observed
     };
-    let acts = |observed: &Observed| volumes::renew_unused(observed).map_or(Vec::new(), |change| change.acts);
+    let operations =
+        |observed: &Observed| volumes::recreate_unused(observed).map_or(Vec::new(), |change| change.operations);
     let (typo, fast) = (storage("10Gi", Some("fats")), storage("10Gi", Some("fast")));
-    assert_eq!(acts(&asked(fast.clone(), &typo, &typo)), [Act::RemakeStatefulSet]);
-    assert!(acts(&asked(fast.clone(), &fast, &fast)).is_empty());
+    assert_eq!(
+        operations(&with_storage(fast.clone(), &typo, &typo)),
+        [Operation::RecreateStatefulSet]
+    );
+    assert!(operations(&with_storage(fast.clone(), &fast, &fast)).is_empty());
     let renewed = |observed: &Observed| {
-        let acts = acts(observed).into_iter();
-        let pods = acts.filter_map(|act| {
-            if let Act::RenewVolume { pod, .. } = act {
+        let operations = operations(observed).into_iter();
+        let pods = operations.filter_map(|operation| {
+            if let Operation::RenewVolume { pod, .. } = operation {
                 Some(pod)
             } else {
                 None
@@ -340,61 +354,67 @@ fn volumes_of_no_cluster_yet_are_made_again_as_the_spec_says_now() {
         pods.collect::<Vec<_>>()
     };
     // What is on a volume is known once its node answers.
-    let corrected = asked(fast.clone(), &fast, &typo);
+    let corrected = with_storage(fast.clone(), &fast, &typo);
     assert_eq!(renewed(&corrected), ["demo-1", "demo-2"]);
-    let empty = with(corrected.clone(), |observed| {
-        observed.answers[0] = Some(NodeStatus {
+    let empty = modified(corrected.clone(), |observed| {
+        observed.node_statuses[0] = Some(NodeStatus {
             cluster_id: None,
-            ..answer(0, 3)
+            ..node_status(0, 3)
         });
     });
     assert_eq!(renewed(&empty), ["demo-0", "demo-1", "demo-2"]);
-    let smaller = asked(
+    let smaller = with_storage(
         storage("1Gi", None),
         &storage("1024Mi", None),
         &storage("10Ti", Some("standard")),
     );
     assert_eq!(renewed(&smaller), ["demo-1", "demo-2"]);
-    let adopted = with(corrected, |observed| {
+    let adopted = modified(corrected, |observed| {
         observed.cluster.spec.adopt_cluster_id = Some("cluster-0".to_owned());
     });
-    assert!(acts(&adopted).is_empty(), "everything is on its volumes");
+    assert!(operations(&adopted).is_empty(), "everything is on its volumes");
 }
 
 #[test]
-fn a_majority_of_the_members_must_follow_one_leader() {
-    let silent = |members, wanted, ordinals: &[usize]| silent(cluster(members, wanted), ordinals);
-    let deposed = with(cluster(3, 3), |observed| {
+fn quorum_requires_majority_following_one_leader() {
+    let unreachable =
+        |members, wanted, ordinals: &[usize]| with_unreachable(running_cluster(members, wanted), ordinals);
+    let deposed = modified(running_cluster(3, 3), |observed| {
         for ordinal in [1, 2] {
-            observed.answers[ordinal].as_mut().expect("it answers").leader = None;
+            observed.node_statuses[ordinal].as_mut().expect("it answers").leader = None;
         }
     });
     let situations = vec![
-        ("all answer", silent(3, 3, &[]), true),
-        ("the leader does not answer the operator", silent(3, 3, &[0]), true),
-        ("only the leader answers", silent(3, 3, &[1, 2]), false),
-        ("nobody answers", silent(3, 3, &[0, 1, 2]), false),
-        ("those who join do not count", silent(1, 5, &[3, 4]), true),
+        ("all answer", unreachable(3, 3, &[]), true),
+        ("the leader does not answer the operator", unreachable(3, 3, &[0]), true),
+        ("only the leader answers", unreachable(3, 3, &[1, 2]), false),
+        ("nobody answers", unreachable(3, 3, &[0, 1, 2]), false),
+        ("those who join do not count", unreachable(1, 5, &[3, 4]), true),
         ("nobody follows", deposed, false),
     ];
     for (name, observed, available) in situations {
-        assert_eq!(is_available(&observed.answers), available, "{name}");
+        assert_eq!(has_quorum(&observed.node_statuses), available, "{name}");
     }
 }
 
 #[test]
-fn a_secret_has_no_label_that_it_could_be_pruned_by_and_loses_that_of_an_earlier_operator() {
-    let observed = cluster(3, 3);
-    let all = metadata::labels(&observed.cluster, &Names::of(&observed.cluster));
+fn secrets_omit_instance_label_and_old_ones_lose_it() {
+    let observed = running_cluster(3, 3);
+    let all = metadata::labels(&observed.cluster, &ClusterNames::for_cluster(&observed.cluster));
     let secret = |labels: &metadata::Labels| -> Option<Secret> {
         let secret = json!({"metadata": {"name": "demo-ca", "labels": labels}});
         Some(serde_json::from_value(secret).expect("a Secret"))
     };
-    let now = labels(all.clone());
+    let now = secret_labels(all.clone());
     assert_eq!(now["app.kubernetes.io/name"], "confman");
-    assert_eq!(secrets([&secret(&now), &None]), []);
-    let earlier = secrets([&secret(&all), &None]);
-    assert_eq!(earlier, [Tracked::Secret("demo-ca".to_owned())]);
-    let plan = plan(&with(observed, |observed| observed.tracked_secrets = earlier.clone()));
-    assert!(plan.steps.contains(&Step::Untrack(earlier[0].clone())), "{plan:?}");
+    assert_eq!(prunable_secrets([&secret(&now), &None]), []);
+    let earlier = prunable_secrets([&secret(&all), &None]);
+    assert_eq!(earlier, [PrunableObject::Secret("demo-ca".to_owned())]);
+    let plan = plan(&modified(observed, |observed| {
+        observed.prunable_secrets = earlier.clone()
+    }));
+    assert!(
+        plan.steps.contains(&Step::ProtectFromPruning(earlier[0].clone())),
+        "{plan:?}"
+    );
 }

@@ -3,113 +3,119 @@
 use std::time::Duration;
 
 use super::*;
-use crate::controllers::cluster::model::Loss;
-use crate::controllers::cluster::plan::change::tests::{claim, cluster, with};
+use crate::controllers::cluster::model::NodeLoss;
+use crate::controllers::cluster::plan::change::tests::{claim, modified, running_cluster};
 use crate::runtime::conditions;
 
 /// Three members of which `silent` have not answered for a minute.
-fn without(silent: &[usize]) -> Observed {
-    with(cluster(3, 3), |observed| {
-        for ordinal in silent {
-            observed.answers[*ordinal] = None;
-            observed.silent[*ordinal] = Some(Duration::from_mins(1));
-        }
-    })
-}
-
-fn lost(ordinals: &[usize]) -> Observed {
-    with(without(ordinals), |observed| {
+fn with_unreachable(ordinals: &[usize]) -> Observed {
+    modified(running_cluster(3, 3), |observed| {
         for ordinal in ordinals {
-            observed.lost[*ordinal] = Some(Loss::Volume);
+            observed.node_statuses[*ordinal] = None;
+            observed.unreachable_for[*ordinal] = Some(Duration::from_mins(1));
         }
     })
 }
 
-fn consented(observed: Observed, id: &str) -> Observed {
-    with(observed, |observed| {
+fn with_lost_volumes(ordinals: &[usize]) -> Observed {
+    modified(with_unreachable(ordinals), |observed| {
+        for ordinal in ordinals {
+            observed.losses[*ordinal] = Some(NodeLoss::VolumeLost);
+        }
+    })
+}
+
+fn with_consent(observed: Observed, id: &str) -> Observed {
+    modified(observed, |observed| {
         let annotations = observed.cluster.annotations_mut();
-        annotations.insert(CONSENT.to_owned(), id.to_owned());
+        annotations.insert(CONSENT_ANNOTATION.to_owned(), id.to_owned());
     })
 }
 
 #[test]
-fn a_majority_that_will_not_come_back_is_told_with_what_to_do() {
-    let begun_anew = with(lost(&[1]), |observed| {
+fn permanent_quorum_loss_is_reported_with_instructions() {
+    let restarted_empty = modified(with_lost_volumes(&[1]), |observed| {
         let empty = NodeStatus {
             node_id: "another".to_owned(),
             cluster_id: None,
             leader: None,
             members: Vec::new(),
-            ..observed.answers[0].clone().expect("it answers")
+            ..observed.node_statuses[0].clone().expect("it answers")
         };
-        observed.answers[2] = Some(empty);
+        observed.node_statuses[2] = Some(empty);
     });
-    let machine = with(lost(&[1, 2]), |observed| {
-        observed.lost[2] = Some(Loss::Machine("worker-2".to_owned()));
+    let machine = modified(with_lost_volumes(&[1, 2]), |observed| {
+        observed.losses[2] = Some(NodeLoss::HostNotReady("worker-2".to_owned()));
     });
     let situations = vec![
-        ("one of three", lost(&[1])),
-        ("two that may come back", without(&[1, 2])),
-        ("two of three", lost(&[1, 2])),
-        ("one, and one that has begun anew", begun_anew),
+        ("one of three", with_lost_volumes(&[1])),
+        ("two that may come back", with_unreachable(&[1, 2])),
+        ("two of three", with_lost_volumes(&[1, 2])),
+        ("one, and one that has begun anew", restarted_empty),
         ("one, and one on a machine that is not ready", machine),
-        ("all", lost(&[0, 1, 2])),
+        ("all", with_lost_volumes(&[0, 1, 2])),
     ];
     let lines = situations
         .into_iter()
-        .map(|(name, observed)| match standing(&observed) {
-            Some(Standing::Stalled(reason, message)) => format!("{name}: {reason}: {message}"),
+        .map(|(name, observed)| match quorum_loss_phase(&observed) {
+            Some(ClusterPhase::Stalled(reason, message)) => format!("{name}: {reason}: {message}"),
             other => format!("{name}: {other:?}"),
         });
     insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"));
 }
 
 #[test]
-fn a_consent_counts_while_a_majority_is_lost_and_for_this_cluster_only() {
-    let five = with(cluster(5, 5), |observed| {
+fn consent_applies_only_during_this_clusters_quorum_loss() {
+    let five = modified(running_cluster(5, 5), |observed| {
         for ordinal in [0, 1, 2] {
-            observed.answers[ordinal] = None;
-            observed.silent[ordinal] = Some(Duration::from_mins(1));
+            observed.node_statuses[ordinal] = None;
+            observed.unreachable_for[ordinal] = Some(Duration::from_mins(1));
         }
         for (ordinal, term, index) in [(3, 2, 7), (4, 1, 9)] {
-            let answer = observed.answers[ordinal].as_mut().expect("it answers");
+            let answer = observed.node_statuses[ordinal].as_mut().expect("it answers");
             (answer.last_log_term, answer.last_log_index) = (term, index);
         }
     });
-    let moment = with(lost(&[1, 2]), |observed| {
-        observed.silent[1] = Some(Duration::from_secs(1));
+    let briefly_down = modified(with_lost_volumes(&[1, 2]), |observed| {
+        observed.unreachable_for[1] = Some(Duration::from_secs(1));
     });
-    let used = with(lost(&[1, 2]), |observed| {
+    let used = modified(with_lost_volumes(&[1, 2]), |observed| {
         observed.recovery = Some(Recovery {
-            lost: "cluster-0".to_owned(),
+            lost_cluster_id: "cluster-0".to_owned(),
             pod: "demo-0".to_owned(),
         });
     });
-    let early = consented(cluster(3, 3), "cluster-1");
-    let told = refused(&early).map(|wanted| (wanted.type_, wanted.reason));
-    assert_eq!(told, Some((REFUSED, NOTHING_LOST.to_owned())));
-    let months_later = with(consented(lost(&[1, 2]), "cluster-1"), |observed| {
+    let early = with_consent(running_cluster(3, 3), "cluster-1");
+    let rejection = rejection_condition(&early).map(|condition| (condition.type_, condition.reason));
+    assert_eq!(rejection, Some((RECOVERY_REFUSED, NOTHING_LOST.to_owned())));
+    let months_later = modified(with_consent(with_lost_volumes(&[1, 2]), "cluster-1"), |observed| {
         let status = observed.cluster.status.as_mut().expect("a status");
-        status.conditions = conditions::merge(&[], refused(&early).as_slice(), None, &conditions::now());
+        status.conditions = conditions::merge(&[], rejection_condition(&early).as_slice(), None, &conditions::now());
     });
     let situations = vec![
-        ("nobody consented", lost(&[1, 2])),
-        ("two of three are lost", consented(lost(&[1, 2]), "cluster-1")),
+        ("nobody consented", with_lost_volumes(&[1, 2])),
+        (
+            "two of three are lost",
+            with_consent(with_lost_volumes(&[1, 2]), "cluster-1"),
+        ),
         (
             "of two that are left one has the later term",
-            consented(five, "cluster-1"),
+            with_consent(five, "cluster-1"),
         ),
         ("it was given while nothing was lost", months_later),
-        ("another cluster", consented(lost(&[1, 2]), "cluster-0")),
-        ("silent for a moment", consented(moment, "cluster-1")),
-        ("a majority is left", consented(lost(&[0]), "cluster-1")),
-        ("nobody is left", consented(lost(&[0, 1, 2]), "cluster-1")),
-        ("the consent to the last recovery", consented(used, "cluster-0")),
+        ("another cluster", with_consent(with_lost_volumes(&[1, 2]), "cluster-0")),
+        ("silent for a moment", with_consent(briefly_down, "cluster-1")),
+        ("a majority is left", with_consent(with_lost_volumes(&[0]), "cluster-1")),
+        (
+            "nobody is left",
+            with_consent(with_lost_volumes(&[0, 1, 2]), "cluster-1"),
+        ),
+        ("the consent to the last recovery", with_consent(used, "cluster-0")),
     ];
     let lines = situations.into_iter().map(|(name, observed)| {
-        let what = if let Some(Step::Recover { recovery, next }) = begin(&observed) {
+        let what = if let Some(Step::Recover { recovery, next }) = start_step(&observed) {
             format!("{next} of {}", recovery.pod)
-        } else if let Some(refused) = refused(&observed) {
+        } else if let Some(refused) = rejection_condition(&observed) {
             format!("{}: {}", refused.reason, refused.message)
         } else {
             "nothing".to_owned()
@@ -120,32 +126,32 @@ fn a_consent_counts_while_a_majority_is_lost_and_for_this_cluster_only() {
 }
 
 #[test]
-fn a_consent_that_came_while_all_were_away_does_not_count_for_the_first_that_is_back() {
-    let all_away = consented(without(&[0, 1, 2]), "cluster-1");
-    let one_back = with(consented(without(&[1, 2]), "cluster-1"), |observed| {
+fn consent_given_while_all_down_stays_rejected() {
+    let all_away = with_consent(with_unreachable(&[0, 1, 2]), "cluster-1");
+    let one_back = modified(with_consent(with_unreachable(&[1, 2]), "cluster-1"), |observed| {
         let status = observed.cluster.status.as_mut().expect("a status");
-        status.conditions = conditions::merge(&[], refused(&all_away).as_slice(), None, &conditions::now());
+        status.conditions = conditions::merge(&[], rejection_condition(&all_away).as_slice(), None, &conditions::now());
     });
-    assert!(begin(&one_back).is_none());
+    assert!(start_step(&one_back).is_none());
 }
 
 #[test]
-fn a_recovery_that_fails_gets_the_settings_and_the_room_that_the_spec_has_by_now() {
-    let observed = with(without(&[0, 1, 2]), |observed| {
+fn failing_recovery_gets_updated_settings_and_volume_size() {
+    let observed = modified(with_unreachable(&[0, 1, 2]), |observed| {
         observed.cluster.status = None;
         observed.recovery = Some(Recovery {
-            lost: "cluster-0".to_owned(),
+            lost_cluster_id: "cluster-0".to_owned(),
             pod: "demo-1".to_owned(),
         });
         for pod in observed.pods.iter_mut().flatten() {
-            (pod.is_running, pod.settings) = (false, Some("earlier".to_owned()));
+            (pod.is_running, pod.settings_digest) = (false, Some("earlier".to_owned()));
         }
         observed.claims[1] = Some(claim("1Mi", Some("1Mi")));
     });
     let mut steps = Vec::new();
-    go_on(&observed, &mut steps);
+    continue_recovery(&observed, &mut steps);
     assert!(
-        matches!(&steps[..], [Step::Change(Act::ReplacePod { pod, .. }), Step::Change(Act::GrowVolume { .. })] if pod == "demo-1"),
+        matches!(&steps[..], [Step::Change(Operation::ReplacePod { pod, .. }), Step::Change(Operation::GrowVolume { .. })] if pod == "demo-1"),
         "{steps:?}"
     );
 }

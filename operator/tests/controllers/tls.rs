@@ -20,10 +20,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::day_two::change;
+use crate::day_two::patch_cluster_spec;
 use crate::world::{CLUSTER, World};
 
-const KEYS: &str = "first:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+const ENCRYPTION_KEYS: &str = "first:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 async fn make_secret(world: &World, name: &str, entries: Value) -> Secret {
     let secret = json!({"metadata": {"name": name}, "stringData": entries});
@@ -41,7 +41,7 @@ async fn server_ca(world: &World) -> String {
 }
 
 /// Asks node 0 for its health as `host`, trusting `ca`; the certificate that it shows.
-async fn ask(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
+async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).expect("a certificate");
     roots.add(ca).expect("a CA");
@@ -54,45 +54,51 @@ async fn ask(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
     let name = ServerName::try_from(host.to_owned()).expect("a name");
     let stream = TcpStream::connect(world.nodes.http_address(0)).await?;
     let mut stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
-    let shown = stream.get_ref().1.peer_certificates().expect("it shows one")[0].to_vec();
+    let certificate = stream.get_ref().1.peer_certificates().expect("it shows one")[0].to_vec();
     let request = format!("GET /health HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await?;
-    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-    Ok(shown)
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await?;
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    Ok(certificate)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_see_a_certificate_of_the_cluster_that_renews_itself() {
+async fn managed_certificate_is_served_and_renewed() {
     let tls = json!({"tls": {"mode": "managed", "hosts": ["config.example.com"]}});
     let world = World::bootstrapped(1, tls).await;
     let status = world.wait_cluster("Ready", "True").await.status.unwrap_or_default();
     let endpoint = format!("https://demo.{}.svc:8080", world.namespace);
     assert_eq!(status.endpoint.as_deref(), Some(endpoint.as_str()));
     let ca = server_ca(&world).await;
-    let first = ask(&world, "config.example.com", &ca).await.expect("it is let in");
+    let first = probe_tls(&world, "config.example.com", &ca)
+        .await
+        .expect("it is let in");
     let service = format!("demo.{}.svc", world.namespace);
-    ask(&world, &service, &ca).await.expect("the Service has this name");
-    ask(&world, "other.example.com", &ca)
+    probe_tls(&world, &service, &ca)
+        .await
+        .expect("the Service has this name");
+    probe_tls(&world, "other.example.com", &ca)
         .await
         .expect_err("nobody said that name");
 
-    let next = crate::renewal::renewed(&world, "demo-nodes").await;
+    let next = crate::renewal::force_renewal(&world, "demo-nodes").await;
     assert!(next.data.is_some());
     world
         .nodes
         .mount_secrets(&world.client, &world.namespace, CLUSTER)
         .await;
     eventually("the node shows the next one", async || {
-        let shown = ask(&world, &service, &ca).await.expect("it is let in all the time");
-        (shown != first).then_some(()).ok_or("the first one")
+        let certificate = probe_tls(&world, &service, &ca)
+            .await
+            .expect("it is let in all the time");
+        (certificate != first).then_some(()).ok_or("the first one")
     })
     .await;
 }
 
 /// The Secret that the pods take their certificate for clients from.
-async fn mounted(world: &World) -> Option<String> {
+async fn mounted_tls_secret(world: &World) -> Option<String> {
     let set = world.api::<StatefulSet>().get_opt(CLUSTER).await;
     let pod = set.expect("StatefulSets can be read")?.spec?.template.spec?;
     let mut volumes = pod.volumes.into_iter().flatten();
@@ -100,16 +106,16 @@ async fn mounted(world: &World) -> Option<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn certificates_of_others_are_waited_for_and_their_absence_says_what_to_do() {
-    let world = World::operated(1).await;
+async fn missing_external_certificate_is_reported_and_awaited() {
+    let world = World::with_operator(1).await;
     world
         .create_cluster(json!({"tls": {"mode": "secret", "secretRef": {"name": "own"}}}))
         .await;
     let missing = world.wait_cluster_reason("CertificateSecretMissing").await;
     assert!(missing.contains("create secret tls own"), "{missing}");
-    assert_eq!(mounted(&world).await, None, "no pod that could not start");
+    assert_eq!(mounted_tls_secret(&world).await, None, "no pod that could not start");
     let authority = Authority::new("ours").expect("a CA");
-    let leaf = authority.leaf("demo", &["demo".to_owned()], None, std::time::Duration::from_hours(1));
+    let leaf = authority.issue_leaf("demo", &["demo".to_owned()], None, std::time::Duration::from_hours(1));
     let leaf = leaf.expect("a certificate");
     let entries =
         json!({"tls.crt": leaf.certificate_pem, "tls.key": leaf.key_pem, "ca.crt": authority.certificate_pem()});
@@ -117,12 +123,12 @@ async fn certificates_of_others_are_waited_for_and_their_absence_says_what_to_do
     world.start_nodes().await;
     world.wait_cluster("Ready", "True").await;
     assert_eq!(server_ca(&world).await, authority.certificate_pem());
-    ask(&world, "demo", authority.certificate_pem())
+    probe_tls(&world, "demo", authority.certificate_pem())
         .await
         .expect("it is let in");
 
     let issuer = json!({"name": "company", "kind": "ClusterIssuer"});
-    change(
+    patch_cluster_spec(
         &world,
         json!({"tls": {"mode": "certManager", "secretRef": null, "issuerRef": issuer}}),
     )
@@ -132,50 +138,55 @@ async fn certificates_of_others_are_waited_for_and_their_absence_says_what_to_do
     let pending = world.wait_cluster_reason("CertificatePending").await;
     assert!(pending.contains("describe certificate demo-http"), "{pending}");
     let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("cert-manager.io", "v1", "Certificate"));
-    let asked = Api::<DynamicObject>::namespaced_with(world.client.clone(), &world.namespace, &kind);
-    let asked = asked.get("demo-http").await.expect("it is asked for").data;
-    assert_eq!(asked["spec"]["issuerRef"], issuer);
-    assert_eq!(asked["spec"]["secretName"], "demo-http");
-    assert_eq!(mounted(&world).await.as_deref(), Some("own"), "until there is another");
-    change(&world, json!({"observability": {"log": "debug"}})).await;
+    let requested = Api::<DynamicObject>::namespaced_with(world.client.clone(), &world.namespace, &kind);
+    let requested = requested.get("demo-http").await.expect("it is asked for").data;
+    assert_eq!(requested["spec"]["issuerRef"], issuer);
+    assert_eq!(requested["spec"]["secretName"], "demo-http");
+    assert_eq!(
+        mounted_tls_secret(&world).await.as_deref(),
+        Some("own"),
+        "until there is another"
+    );
+    patch_cluster_spec(&world, json!({"observability": {"log": "debug"}})).await;
     let has_changed = |set: &StatefulSet| json!(set.spec).to_string().contains("CONFMAN_LOG");
     let sets = world.api::<StatefulSet>();
-    sets.wait(CLUSTER, "an unrelated change is applied", has_changed).await;
-    assert_eq!(mounted(&world).await.as_deref(), Some("own"));
+    sets.wait_until(CLUSTER, "an unrelated change is applied", has_changed)
+        .await;
+    assert_eq!(mounted_tls_secret(&world).await.as_deref(), Some("own"));
     make_secret(&world, "demo-http", entries).await;
     eventually("new pods take the one of cert-manager", async || {
-        let mounted = mounted(&world).await;
+        let mounted = mounted_tls_secret(&world).await;
         (mounted.as_deref() == Some("demo-http")).then_some(()).ok_or(mounted)
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_certificate_leaves_the_managed_one_in_use_and_renewed() {
+async fn missing_certificate_keeps_managed_one_in_use() {
     let tls = json!({"tls": {"mode": "managed", "hosts": ["config.example.com"]}});
     let world = World::bootstrapped(1, tls).await;
     let (sets, ca) = (world.api::<StatefulSet>(), server_ca(&world).await);
     let template = sets.must_get(CLUSTER).await.spec.map(|spec| spec.template);
     let next = json!({"mode": "secret", "secretRef": {"name": "own"}, "hosts": null});
-    change(&world, json!({ "tls": next })).await;
+    patch_cluster_spec(&world, json!({ "tls": next })).await;
     world.wait_cluster_reason("CertificateSecretMissing").await;
     assert_eq!(sets.must_get(CLUSTER).await.spec.map(|spec| spec.template), template);
     assert_eq!(server_ca(&world).await, ca);
-    let renewed = crate::renewal::renewed(&world, "demo-nodes").await;
+    let renewed = crate::renewal::force_renewal(&world, "demo-nodes").await;
     let hosts = &renewed.annotations()["confman.io/hosts"];
     assert!(hosts.ends_with(".svc,config.example.com,localhost"), "{hosts}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_api_server_validates_backup_urls_and_certificate_names() {
-    let world = World::closed(1).await;
+async fn api_server_validates_backup_urls_and_certificate_names() {
+    let world = World::without_host_role(1).await;
     let backup = |url: &str| json!({"backup": {"destination": {"url": url}}});
     let public = |mut tls: Value| {
         tls["includeServiceNames"] = json!(false);
         json!({ "tls": tls })
     };
     let (issuer, hosts) = (json!({"name": "acme"}), json!(["config.example.com"]));
-    for (mut spec, refusal) in [
+    for (mut spec, expected_error) in [
         (backup("s3://backups"), None),
         (backup("gs://backups/confman"), None),
         (backup("az://backups@account.blob.core.windows.net/confman"), None),
@@ -205,9 +216,11 @@ async fn the_api_server_validates_backup_urls_and_certificate_names() {
             dry_run: true,
             field_manager: None,
         };
-        match (world.api().create(&dry_run, &cluster).await, refusal) {
-            (Err(error), Some(refusal)) => assert!(error.to_string().contains(refusal), "{spec}: {error}"),
-            (created, _) => assert!(created.is_ok() && refusal.is_none(), "{spec}: {created:?}"),
+        match (world.api().create(&dry_run, &cluster).await, expected_error) {
+            (Err(error), Some(expected_error)) => {
+                assert!(error.to_string().contains(expected_error), "{spec}: {error}")
+            }
+            (created, _) => assert!(created.is_ok() && expected_error.is_none(), "{spec}: {created:?}"),
         }
     }
 }
@@ -221,13 +234,16 @@ async fn install_cert_manager(world: &World) {
         "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}});
     let definition: CustomResourceDefinition = serde_json::from_value(definition).expect("a definition");
     let api = Api::<CustomResourceDefinition>::all(world.client.clone());
-    let made = api.create(&PostParams::default(), &definition).await;
-    assert_eq!(made.expect("it can be made").name_any(), "certificates.cert-manager.io");
+    let created = api.create(&PostParams::default(), &definition).await;
+    assert_eq!(
+        created.expect("it can be made").name_any(),
+        "certificates.cert-manager.io"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sealing_keys_reach_the_nodes_and_their_absence_says_what_to_do() {
-    let world = World::operated(1).await;
+async fn missing_encryption_keys_are_reported_then_loaded() {
+    let world = World::with_operator(1).await;
     world
         .create_cluster(json!({"encryptionKeySecretRef": {"name": "sealing"}}))
         .await;
@@ -238,7 +254,7 @@ async fn sealing_keys_reach_the_nodes_and_their_absence_says_what_to_do() {
     world.nodes.mount(&secret, "sealing");
     let unusable = world.wait_cluster_reason("EncryptionKeysNotInUse").await;
     assert!(unusable.contains("demo-0"), "{unusable}");
-    let keys = json!({"stringData": {"keys": KEYS}});
+    let keys = json!({"stringData": {"keys": ENCRYPTION_KEYS}});
     let secrets = world.api::<Secret>();
     let secret = secrets.merge("sealing", &keys).await;
     world.nodes.mount(&secret.expect("it can be changed"), "sealing");

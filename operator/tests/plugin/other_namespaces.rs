@@ -3,10 +3,10 @@
 use confman_operator_testing::world::World;
 use serde_json::json;
 
-use crate::people::Terminal;
+use crate::terminal::Terminal;
 
 /// What `kubectl confman` says when it does not do what it is told.
-fn refusal(terminal: &Terminal, arguments: &str) -> String {
+fn run_failing(terminal: &Terminal, arguments: &str) -> String {
     // Nodes are looked for in pods, and there are none.
     let line = format!("env -u CONFMAN_URL kubectl confman {arguments}");
     let output = terminal.run(&line);
@@ -15,22 +15,22 @@ fn refusal(terminal: &Terminal, arguments: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_cluster_is_found_where_the_config_namespace_says_that_it_is() {
+async fn cluster_is_found_through_config_namespace_reference() {
     let (host, team) = (World::empty().await, World::empty().await);
     host.create_cluster().await;
-    let mut spec = World::payments();
+    let mut spec = World::payments_spec();
     spec["clusterRef"] = json!({"name": "demo", "namespace": host.namespace});
-    let made = team.create("platform", "confignamespaces", "payments", spec).await;
-    made.expect("platform governs");
+    let created = team.create("platform", "confignamespaces", "payments", spec).await;
+    created.expect("platform governs");
     let terminal = Terminal::new(&team.namespace, String::new());
 
-    let said = refusal(&terminal, "get payments/colour --context admin");
-    assert!(said.contains("no node of demo is ready"), "{said}");
+    let stderr = run_failing(&terminal, "get payments/colour --context admin");
+    assert!(stderr.contains("no node of demo is ready"), "{stderr}");
 
-    let said = refusal(&terminal, "get payments/colour --context admin --confman other");
+    let stderr = run_failing(&terminal, "get payments/colour --context admin --confman other");
     let advice = format!("--confman {}/demo", host.namespace);
     assert!(
-        said.contains("no ConfmanCluster other in namespace") && said.contains(&advice),
-        "{said}"
+        stderr.contains("no ConfmanCluster other in namespace") && stderr.contains(&advice),
+        "{stderr}"
     );
 }

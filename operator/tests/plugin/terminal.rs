@@ -4,23 +4,23 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use confman_operator_testing::service::pki;
+use confman_operator_testing::service::pki_path;
 use kube::config::Kubeconfig;
 use serde_json::Value;
 
-use crate::reviews::said;
+use crate::reviews::screen_and_code;
 
 /// Where a command is run.
 pub(crate) struct Terminal {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     url: String,
 }
 
 impl Terminal {
     /// With a kubeconfig whose contexts are in the Kubernetes namespace `namespace`, and nodes at `url`; ada's is the current one.
     pub(crate) fn new(namespace: &str, url: String) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let pki = pki("ca.crt");
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let pki = pki_path("ca.crt");
         let own = pki.ancestors().nth(2).expect("it is in a folder").join("kubeconfig");
         let mut kubeconfig = Kubeconfig::read_from(own).expect("the kubeconfig can be read");
         for context in kubeconfig
@@ -32,13 +32,13 @@ impl Terminal {
         }
         kubeconfig.current_context = Some("ada".to_owned());
         let text = serde_yaml::to_string(&kubeconfig).expect("a kubeconfig is YAML");
-        std::fs::write(folder.path().join("kubeconfig"), text).expect("it can be written");
-        Self { folder, url }
+        std::fs::write(directory.path().join("kubeconfig"), text).expect("it can be written");
+        Self { directory, url }
     }
 
     /// Replaces how the context `name` authenticates.
     pub(crate) fn set_user(&self, name: &str, user: &Value) {
-        let path = self.folder.path().join("kubeconfig");
+        let path = self.directory.path().join("kubeconfig");
         let mut kubeconfig = Kubeconfig::read_from(&path).expect("the kubeconfig can be read");
         let named = kubeconfig.auth_infos.iter_mut().find(|named| named.name == name);
         named.expect("the user is there").auth_info = serde_json::from_value(user.clone()).expect("a user");
@@ -52,13 +52,13 @@ impl Terminal {
     }
 
     /// The screen and exit code of [`Self::run`], for an async test whose other tasks must keep running.
-    pub(crate) fn shows(&self, line: &str) -> (String, Option<i32>) {
-        tokio::task::block_in_place(|| said(&self.run(line)))
+    pub(crate) fn capture(&self, line: &str) -> (String, Option<i32>) {
+        tokio::task::block_in_place(|| screen_and_code(&self.run(line)))
     }
 
-    /// Like [`Self::shows`], on a terminal where the user confirms with `y`.
-    pub(crate) fn confirms(&self, line: &str) -> (String, Option<i32>) {
-        tokio::task::block_in_place(|| said(&self.answer(line, "y")))
+    /// Like [`Self::capture`], on a terminal where the user confirms with `y`.
+    pub(crate) fn capture_confirmed(&self, line: &str) -> (String, Option<i32>) {
+        tokio::task::block_in_place(|| screen_and_code(&self.run_with_input(line, "y")))
     }
 
     /// Starts one that goes on until it is dropped.
@@ -77,7 +77,7 @@ impl Terminal {
     }
 
     /// Runs it on a terminal, where somebody types `answer`.
-    pub(crate) fn answer(&self, line: &str, answer: &str) -> Output {
+    pub(crate) fn run_with_input(&self, line: &str, answer: &str) -> Output {
         let mut command = self.command("script", &["--quiet", "--return", "--command", line, "/dev/null"]);
         let command = command
             .stdin(Stdio::piped())
@@ -90,7 +90,10 @@ impl Terminal {
     }
 
     fn command(&self, program: &str, arguments: &[&str]) -> Command {
-        let kubectl = plugin().parent().map(Path::to_path_buf).expect("it is in a folder");
+        let kubectl = plugin_binary()
+            .parent()
+            .map(Path::to_path_buf)
+            .expect("it is in a folder");
         let path = std::env::var("PATH").unwrap_or_default();
         let mut command = Command::new(program);
         for name in ["CONFMAN_API_KEY", "CONFMAN_TOKEN", "HTTPS_PROXY", "NO_PROXY"] {
@@ -98,14 +101,14 @@ impl Terminal {
         }
         command
             .args(arguments)
-            .current_dir(self.folder.path())
+            .current_dir(self.directory.path())
             .env(
                 "PATH",
-                format!("{}:{}:{path}", kubectl.display(), kubernetes_programs().display()),
+                format!("{}:{}:{path}", kubectl.display(), kubernetes_bin_dir().display()),
             )
-            .env("KUBECONFIG", self.folder.path().join("kubeconfig"))
+            .env("KUBECONFIG", self.directory.path().join("kubeconfig"))
             .env("CONFMAN_URL", &self.url)
-            .env("KUBECACHEDIR", self.folder.path().join("cache"))
+            .env("KUBECACHEDIR", self.directory.path().join("cache"))
             .env("NO_COLOR", "1")
             .stdin(Stdio::null());
         command
@@ -113,17 +116,17 @@ impl Terminal {
 }
 
 /// Where the local Kubernetes has its `kubectl`.
-fn kubernetes_programs() -> PathBuf {
+fn kubernetes_bin_dir() -> PathBuf {
     let home = std::env::var_os("HOME").expect("there is a home");
     Path::new(&home).join(".cache/confman/kube/bin")
 }
 
 /// Beside this test's own program, where Cargo puts it; kubectl finds it by its name.
-fn plugin() -> PathBuf {
-    let own = std::env::current_exe().expect("this program has a path");
-    let folder = own.parent().and_then(Path::parent).expect("target/debug/deps");
-    let program = folder.join("kubectl-confman");
+fn plugin_binary() -> PathBuf {
+    let test_binary = std::env::current_exe().expect("this program has a path");
+    let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
+    let binary = directory.join("kubectl-confman");
     let missing = "is missing: build it with `make build`";
-    assert!(program.exists(), "{} {missing}", program.display());
-    program
+    assert!(binary.exists(), "{} {missing}", binary.display());
+    binary
 }

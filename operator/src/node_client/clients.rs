@@ -8,8 +8,9 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt as _};
 
-use crate::error::CourierError;
-use crate::names::Names;
+pub use crate::compat::in_node_client_clients::*;
+use crate::error::NodeClientError;
+use crate::names::ClusterNames;
 use crate::uid_map::UidMap;
 
 /// Port of the courier.
@@ -17,18 +18,18 @@ pub const INTERNAL_PORT: u16 = 8444;
 /// Port of the peers.
 pub const PEER_PORT: u16 = 8445;
 /// A node waits up to 10 s for a commit; a bootstrap up to 15 s for a first leader.
-const TIMEOUT: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Entry of a Secret with certificates: the CA.
-pub const CA: &str = "ca.crt";
+pub const CA_ENTRY: &str = "ca.crt";
 /// Entry of a Secret with certificates: the chain.
-pub const CERTIFICATE: &str = "tls.crt";
+pub const CERTIFICATE_ENTRY: &str = "tls.crt";
 /// Entry of a Secret with certificates: the key.
-pub const KEY: &str = "tls.key";
+pub const KEY_ENTRY: &str = "tls.key";
 
 /// Nodes of one cluster that run elsewhere than in their pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Elsewhere {
+pub struct AddressOverride {
     /// `NAMESPACE/NAME` of the `ConfmanCluster`.
     pub cluster: String,
     /// Its nodes in ordinal order.
@@ -47,19 +48,19 @@ pub struct NodeAddress {
 }
 
 /// Reads `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…`.
-pub fn parse_elsewhere(text: &str) -> Result<Elsewhere, String> {
-    let wrong = || format!("{text:?} is not NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…");
-    let (cluster, nodes) = text.split_once('=').ok_or_else(wrong)?;
-    let (_, name) = cluster.split_once('/').ok_or_else(wrong)?;
+pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
+    let invalid = || format!("{text:?} is not NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…");
+    let (cluster, nodes) = text.split_once('=').ok_or_else(invalid)?;
+    let (_, name) = cluster.split_once('/').ok_or_else(invalid)?;
     let nodes = nodes.split(',').enumerate().map(|(ordinal, node)| {
-        let (courier_url, peer_address) = node.split_once('|').ok_or_else(wrong)?;
+        let (courier_url, peer_address) = node.split_once('|').ok_or_else(invalid)?;
         Ok(NodeAddress {
             pod: format!("{name}-{ordinal}"),
             courier_url: courier_url.to_owned(),
             peer_address: peer_address.to_owned(),
         })
     });
-    Ok(Elsewhere {
+    Ok(AddressOverride {
         cluster: cluster.to_owned(),
         nodes: nodes.collect::<Result<_, String>>()?,
     })
@@ -67,27 +68,27 @@ pub fn parse_elsewhere(text: &str) -> Result<Elsewhere, String> {
 
 /// One courier a cluster, kept while it works. Cheap to clone.
 #[derive(Clone)]
-pub struct Couriers {
+pub struct NodeClients {
     client: Client,
-    elsewhere: Arc<[Elsewhere]>,
-    pub(crate) known: UidMap<(usize, OperatorClient)>,
+    overrides: Arc<[AddressOverride]>,
+    pub(crate) by_uid: UidMap<(usize, OperatorClient)>,
 }
 
-impl Couriers {
+impl NodeClients {
     /// No connection yet.
-    pub fn new(client: Client, elsewhere: Vec<Elsewhere>) -> Self {
+    pub fn new(client: Client, overrides: Vec<AddressOverride>) -> Self {
         Self {
             client,
-            elsewhere: elsewhere.into(),
-            known: UidMap::default(),
+            overrides: overrides.into(),
+            by_uid: UidMap::default(),
         }
     }
 
     /// Where the first `count` nodes of `cluster` are, in ordinal order.
     pub fn addresses(&self, cluster: &ConfmanCluster, count: usize) -> Vec<NodeAddress> {
-        let names = Names::of(cluster);
+        let names = ClusterNames::for_cluster(cluster);
         let id = format!("{}/{}", names.namespace, names.cluster);
-        if let Some(found) = self.elsewhere.iter().find(|elsewhere| elsewhere.cluster == id) {
+        if let Some(found) = self.overrides.iter().find(|entry| entry.cluster == id) {
             return found.nodes.iter().take(count).cloned().collect();
         }
         let address = |ordinal| {
@@ -102,29 +103,30 @@ impl Couriers {
     }
 
     /// The courier for `cluster`.
-    pub async fn get(&self, cluster: &ConfmanCluster) -> Result<OperatorClient, CourierError> {
-        let (uid, count) = (cluster.uid().unwrap_or_default(), nodes_of(cluster));
-        let same = |(known, found): &(usize, OperatorClient)| (*known == count).then(|| found.clone());
-        if let Some(found) = self.known.of(&uid, same).flatten() {
+    pub async fn get(&self, cluster: &ConfmanCluster) -> Result<OperatorClient, NodeClientError> {
+        let (uid, count) = (cluster.uid().unwrap_or_default(), node_count(cluster));
+        let if_current =
+            |(cached_count, found): &(usize, OperatorClient)| (*cached_count == count).then(|| found.clone());
+        if let Some(found) = self.by_uid.get_with(&uid, if_current).flatten() {
             return Ok(found);
         }
-        let courier = self.connect(cluster, count).await?;
-        self.known.set(&uid, (count, courier.clone()));
-        Ok(courier)
+        let client = self.connect(cluster, count).await?;
+        self.by_uid.set(&uid, (count, client.clone()));
+        Ok(client)
     }
 
-    async fn connect(&self, cluster: &ConfmanCluster, count: usize) -> Result<OperatorClient, CourierError> {
-        let names = Names::of(cluster);
+    async fn connect(&self, cluster: &ConfmanCluster, count: usize) -> Result<OperatorClient, NodeClientError> {
+        let names = ClusterNames::for_cluster(cluster);
         let api = Api::<Secret>::namespaced(self.client.clone(), &names.namespace);
-        let name = names.courier_secret();
+        let name = names.operator_client_secret();
         let secret = api
             .get_opt(&name)
             .await
-            .map_err(|error| CourierError::Read(Box::new(error)))?;
+            .map_err(|error| NodeClientError::Read(Box::new(error)))?;
         let data = secret.and_then(|secret| secret.data).unwrap_or_default();
         let entry = |entry: &str| {
             let bytes = data.get(entry).map(|bytes| bytes.0.clone());
-            bytes.ok_or_else(|| CourierError::Missing(name.clone()))
+            bytes.ok_or_else(|| NodeClientError::Missing(name.clone()))
         };
         let options = OperatorClientOptions {
             endpoints: self
@@ -132,17 +134,17 @@ impl Couriers {
                 .into_iter()
                 .map(|node| node.courier_url)
                 .collect(),
-            ca_pem: entry(CA)?,
-            certificate_pem: entry(CERTIFICATE)?,
-            key_pem: entry(KEY)?,
-            timeout: TIMEOUT,
+            ca_pem: entry(CA_ENTRY)?,
+            certificate_pem: entry(CERTIFICATE_ENTRY)?,
+            key_pem: entry(KEY_ENTRY)?,
+            timeout: REQUEST_TIMEOUT,
         };
         Ok(OperatorClient::new(&options)?)
     }
 }
 
 /// How many nodes `cluster` has: those that are wanted, or more while some are on their way out.
-pub fn nodes_of(cluster: &ConfmanCluster) -> usize {
+pub fn node_count(cluster: &ConfmanCluster) -> usize {
     let members = cluster.status.as_ref().map_or(0, |status| status.members.len());
     usize::try_from(cluster.spec.replicas).unwrap_or(0).max(members)
 }
@@ -152,14 +154,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_elsewhere_are_listed_in_ordinal_order() {
-        let parsed = parse_elsewhere("apps/demo=https://127.0.0.1:1|127.0.0.1:2,https://127.0.0.2:1|127.0.0.2:2");
+    fn address_override_lists_nodes_in_ordinal_order() {
+        let parsed =
+            parse_address_override("apps/demo=https://127.0.0.1:1|127.0.0.1:2,https://127.0.0.2:1|127.0.0.2:2");
         let parsed = parsed.expect("well-formed");
         assert_eq!(parsed.cluster, "apps/demo");
         assert_eq!(
             (parsed.nodes[1].pod.as_str(), parsed.nodes[1].peer_address.as_str()),
             ("demo-1", "127.0.0.2:2")
         );
-        assert!(parse_elsewhere("demo").is_err());
+        assert!(parse_address_override("demo").is_err());
     }
 }

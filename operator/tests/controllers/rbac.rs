@@ -12,32 +12,32 @@ use serde_json::json;
 
 const OPERATOR: &str = "confman-operator";
 /// What the operator needs where a cluster lives.
-const HOST: &str = "confman-cluster-host";
+const HOST_ROLE: &str = "confman-cluster-host";
 /// What teams let it do where the Secrets of their webhooks are.
-pub(crate) const READER: &str = "confman-secret-reader";
+pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
 /// What they let it do where it restarts their workloads, and the policy that limits it.
-pub(crate) const ROLLOUT: &str = "confman-rollout";
+pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
 /// Where the manifest puts the operator.
-const INSTALLED: &str = "confman-system";
+const INSTALL_NAMESPACE: &str = "confman-system";
 
 /// Applies the operator's account and roles for `namespace` in the place of `confman-system`.
 pub(crate) async fn install(client: &Client, namespace: &str) {
     apply(client, namespace, |object, types| {
-        let is_right = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
-        is_right && [OPERATOR, HOST, READER, ROLLOUT].contains(&object.name_any().as_str())
+        let is_rbac = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
+        is_rbac && [OPERATOR, HOST_ROLE, SECRET_READER_ROLE, ROLLOUT_ROLE].contains(&object.name_any().as_str())
     })
     .await;
 }
 
 /// Applies the policy for rollouts to the operator of `namespace`. There is one such policy, so only one test may.
 pub(crate) async fn limit_rollouts(client: &Client, namespace: &str) {
-    apply(client, namespace, |object, _| object.name_any() == ROLLOUT).await;
+    apply(client, namespace, |object, _| object.name_any() == ROLLOUT_ROLE).await;
 }
 
 async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObject, &TypeMeta) -> bool) {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
-    for document in serde_yaml::Deserializer::from_str(&text.replace(INSTALLED, namespace)) {
+    for document in serde_yaml::Deserializer::from_str(&text.replace(INSTALL_NAMESPACE, namespace)) {
         let mut object = DynamicObject::deserialize(document).expect("an object");
         let types = object.types.clone().expect("it has a kind");
         if !is_wanted(&object, &types) {
@@ -60,19 +60,19 @@ async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObje
 }
 
 /// Lets the operator of `namespace` keep clusters there.
-pub(crate) async fn let_in(client: &Client, namespace: &str) {
-    let_in_from(client, namespace, namespace).await;
+pub(crate) async fn grant_host_role(client: &Client, namespace: &str) {
+    grant_host_role_from(client, namespace, namespace).await;
 }
 
 /// Lets the operator of `from` keep clusters in `namespace`.
-pub(crate) async fn let_in_from(client: &Client, namespace: &str, from: &str) {
-    bind(client, namespace, from, "ClusterRole", HOST).await;
+pub(crate) async fn grant_host_role_from(client: &Client, namespace: &str, from: &str) {
+    bind(client, namespace, from, "ClusterRole", HOST_ROLE).await;
 }
 
 /// Leaves the operator of `namespace` no other Secrets there than `secrets`.
-pub(crate) async fn withhold_secrets(client: &Client, namespace: &str, secrets: &[&str]) {
+pub(crate) async fn restrict_secrets(client: &Client, namespace: &str, secrets: &[&str]) {
     let host = Api::<ClusterRole>::all(client.clone())
-        .get(HOST)
+        .get(HOST_ROLE)
         .await
         .expect("it is installed");
     let mut rules = host.rules.expect("it has rules");
@@ -89,7 +89,7 @@ pub(crate) async fn withhold_secrets(client: &Client, namespace: &str, secrets: 
         .await;
     bind(client, namespace, namespace, "Role", "narrow").await;
     let bindings = Api::<RoleBinding>::namespaced(client.clone(), namespace);
-    bindings.must_delete(&format!("{HOST}-{namespace}")).await;
+    bindings.must_delete(&format!("{HOST_ROLE}-{namespace}")).await;
 }
 
 /// Gives the operator of `from` a role in `namespace`.
@@ -114,23 +114,23 @@ pub(crate) async fn config(namespace: &str) -> Config {
 
 /// Whoever gives them another right finds it here.
 #[test]
-fn the_programs_have_these_rights_and_no_others() {
+fn rbac_rules_match_snapshot() {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     let mut lines = Vec::new();
     for document in serde_yaml::Deserializer::from_str(&text) {
         let object = DynamicObject::deserialize(document).expect("an object");
         let name = object.name_any();
-        let is_of_a_program = [
+        let is_service_role = [
             OPERATOR,
-            HOST,
-            READER,
-            ROLLOUT,
+            HOST_ROLE,
+            SECRET_READER_ROLE,
+            ROLLOUT_ROLE,
             "confman-projector",
             "confman-admission",
         ]
         .contains(&&*name);
-        let rules = object.data["rules"].as_array().filter(|_| is_of_a_program);
+        let rules = object.data["rules"].as_array().filter(|_| is_service_role);
         for rule in rules.into_iter().flatten() {
             let words = |field: &str| {
                 let words = rule[field].as_array().into_iter().flatten();

@@ -2,40 +2,40 @@
 
 use confman_crds::ConfmanCluster;
 
-use crate::error::{CourierError, Error, with_causes};
-use crate::names::Names;
-use crate::runtime::context::{CLUSTER_HOST, let_in};
+use crate::error::{Error, NodeClientError, with_causes};
+use crate::names::ClusterNames;
+use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
 /// Reason and message; none for an error that may go by itself.
-pub(super) fn blocked(
+pub(super) fn stall_reason(
     error: &Error,
     cluster: &ConfmanCluster,
     operator_namespace: &str,
 ) -> Option<(&'static str, String)> {
     match error {
-        Error::Kubernetes { doing: _, source } | Error::Courier(CourierError::Read(source)) => {
-            let kube::Error::Api(answer) = source.as_ref() else {
+        Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
+            let kube::Error::Api(status) = source.as_ref() else {
                 return None;
             };
-            let said = with_causes(error);
-            match answer.code {
-                403 => Some(("Forbidden", forbidden(&said, cluster, operator_namespace))),
-                400 | 422 => Some(("Invalid", said)),
+            let detail = with_causes(error);
+            match status.code {
+                403 => Some(("Forbidden", forbidden_message(&detail, cluster, operator_namespace))),
+                400 | 422 => Some(("Invalid", detail)),
                 _ => None,
             }
         }
-        Error::Courier(CourierError::Missing(_) | CourierError::Build(_)) => {
-            let names = Names::of(cluster);
+        Error::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_)) => {
+            let names = ClusterNames::for_cluster(cluster);
             let message = format!(
                 "{}; delete it to have it recreated: kubectl -n {} delete secret {}",
                 with_causes(error),
                 names.namespace,
-                names.courier_secret()
+                names.operator_client_secret()
             );
             Some(("DamagedSecret", message))
         }
         Error::DamagedSecret { .. } | Error::Certificate(_) => {
-            let names = Names::of(cluster);
+            let names = ClusterNames::for_cluster(cluster);
             let message = format!(
                 "{}; restore Secret {} in Kubernetes namespace {} from a backup",
                 with_causes(error),
@@ -48,11 +48,14 @@ pub(super) fn blocked(
     }
 }
 
-fn forbidden(said: &str, cluster: &ConfmanCluster, operator_namespace: &str) -> String {
+fn forbidden_message(detail: &str, cluster: &ConfmanCluster, operator_namespace: &str) -> String {
     // Quotas say no with the same code; no role helps against them.
-    if !said.contains(" cannot ") {
-        return said.to_owned();
+    if !detail.contains(" cannot ") {
+        return detail.to_owned();
     }
-    let namespace = Names::of(cluster).namespace;
-    format!("{} ({said})", let_in(&namespace, operator_namespace, CLUSTER_HOST))
+    let namespace = ClusterNames::for_cluster(cluster).namespace;
+    format!(
+        "{} ({detail})",
+        missing_rbac_message(&namespace, operator_namespace, CLUSTER_HOST_ROLE)
+    )
 }

@@ -10,17 +10,17 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
 use super::freeze;
-use super::model::{Done, Known, Observed};
+use super::model::{ClusterView, DeclareResult, Observed};
 use super::projection::{self, PROJECTED};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
 use crate::controllers::{delivery, governance};
 use crate::error::Error;
-use crate::runtime::conditions::{DeliveryReason, SCHEMA_VALID, Wanted};
+use crate::runtime::conditions::{ConditionSpec, DeliveryReason, SCHEMA_VALID};
 use crate::runtime::context::Context;
-use crate::runtime::signing::Signing;
+use crate::runtime::signing::StampSigner;
 
 /// Types of the conditions that are about it.
-pub(super) const CONDITIONS: [&str; 7] = [
+pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     PROJECTED,
     DELIVERED,
     SCHEMA_VALID,
@@ -30,28 +30,28 @@ pub(super) const CONDITIONS: [&str; 7] = [
     FROZEN,
 ];
 /// Types of those among them that are about what stays as it is while the cluster refuses the object.
-pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
+pub(super) const KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
 /// Said only of a namespace whose delegation was taken away.
 const DELEGATED: &str = "Delegated";
 /// Keys that a condition names; it says how many more there are.
-const NAMED_KEYS: usize = 10;
+const MAX_KEYS_IN_MESSAGE: usize = 10;
 
 /// What the cluster says, and what came of the projections.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Mirror {
+pub(super) struct SyncResult {
     /// None where the cluster was not asked.
-    pub standing: Option<NamespaceStatus>,
+    pub live: Option<NamespaceStatus>,
     /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
     pub is_adopting: bool,
     /// Whether the projections and the watch of the spec are in effect, rather than earlier ones.
     pub is_spec_in_effect: bool,
     /// None without projections.
-    pub projected: Option<Wanted>,
+    pub projected: Option<ConditionSpec>,
     /// None without rollouts or a watch.
-    pub delivered: Option<Wanted>,
+    pub delivered: Option<ConditionSpec>,
     /// None without webhooks.
-    pub webhooks: Option<Wanted>,
+    pub webhooks: Option<ConditionSpec>,
     /// Reviews of looser governance that the cluster refuses.
     pub refused_reviews: Vec<RefusedReview>,
     /// The request for looser governance, while it is open.
@@ -61,90 +61,98 @@ pub(super) struct Mirror {
 }
 
 /// Looks, and writes the `ConfigMap`s. Only for an object that has its path, or waits for others to let it have it.
-pub(super) async fn mirror(
+pub(super) async fn sync_namespace(
     observed: &Observed,
-    done: &Done,
-    courier: Option<&OperatorClient>,
+    result: &DeclareResult,
+    client: Option<&OperatorClient>,
     context: &Context,
-) -> Result<Mirror, Error> {
+) -> Result<SyncResult, Error> {
     let object = &observed.object;
-    let (Some(courier), Ok(path)) = (courier, translate::path(&object.spec)) else {
-        return Ok(Mirror::default());
+    let (Some(client), Ok(path)) = (client, translate::namespace_path(&object.spec)) else {
+        return Ok(SyncResult::default());
     };
-    let has_path = match (&observed.known, done) {
-        (_, Done::Declared(_)) => true,
-        (Known::Namespaces(namespaces, _), Done::Nothing | Done::Pending(_) | Done::Refused(..)) => {
+    let has_path = match (&observed.view, result) {
+        (_, DeclareResult::Declared(_)) => true,
+        (
+            ClusterView::Namespaces(namespaces, _),
+            DeclareResult::NotSent | DeclareResult::Pending(_) | DeclareResult::Rejected(..),
+        ) => {
             let uid = object.uid().unwrap_or_default();
             let claims = |claim: &confman_api::internal::Claim| claim.uid == uid;
             namespaces
                 .iter()
-                .any(|known| known.path == path && known.claim.as_ref().is_some_and(claims))
+                .any(|declared| declared.path == path && declared.claim.as_ref().is_some_and(claims))
         }
-        (Known::NotYet(..), Done::Nothing | Done::Pending(_) | Done::Refused(..)) => false,
+        (
+            ClusterView::Unavailable(..),
+            DeclareResult::NotSent | DeclareResult::Pending(_) | DeclareResult::Rejected(..),
+        ) => false,
     };
-    if !has_path && !matches!(done, Done::Pending(_)) {
-        return Ok(Mirror::default());
+    if !has_path && !matches!(result, DeclareResult::Pending(_)) {
+        return Ok(SyncResult::default());
     }
-    let stands = async || {
-        courier
+    let read_live = async || {
+        client
             .namespace_status(&path)
             .await
             .map_err(Error::node("read the namespace's status"))
     };
-    let mut standing = stands().await?;
+    let mut live = read_live().await?;
     let (mut refused_reviews, mut has_unsigned_reviews) = (Vec::new(), false);
-    if let Some(pending) = &standing.governance {
+    if let Some(pending) = &live.governance {
         let uid = object.uid().unwrap_or_default();
         let status = object.status.as_ref();
         let reviews = status.map_or(&[][..], |status| &status.reviews);
-        let seen_at = (uid.as_str(), status.and_then(|status| status.revision));
-        let (to, signing) = ((courier, &context.answers), Signing::of(object, courier, context));
-        refused_reviews = match governance::relay_reviews(seen_at, reviews, pending, to, Some(&signing)).await {
-            // The object is tried again anyway, and its projections must not wait for admission.
-            Err(Error::Unsigned { .. }) if matches!(done, Done::Refused(..)) => {
-                has_unsigned_reviews = true;
-                status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
-            }
-            relayed => relayed?,
-        };
-        standing = stands().await?;
+        let cache_scope = (uid.as_str(), status.and_then(|status| status.revision));
+        let (destination, signer) = ((client, &context.answers), StampSigner::new(object, client, context));
+        refused_reviews =
+            match governance::relay_reviews(cache_scope, reviews, pending, destination, Some(&signer)).await {
+                // The object is tried again anyway, and its projections must not wait for admission.
+                Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
+                    has_unsigned_reviews = true;
+                    status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
+                }
+                relayed => relayed?,
+            };
+        live = read_live().await?;
     }
-    let request = match &standing.governance {
-        Some(pending) => courier.publish_request(&pending.request_id).await,
+    let request = match &live.governance {
+        Some(pending) => client.publish_request(&pending.request_id).await,
         None => Ok(None),
     };
     let request = request
         .map_err(Error::node("read the governance request"))?
         .map(Box::new);
     if !has_path {
-        return Ok(Mirror {
+        return Ok(SyncResult {
             request,
-            ..Mirror::adopting(standing.governance, refused_reviews)
+            ..SyncResult::adopting(live.governance, refused_reviews)
         });
     }
     // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
-    let is_refused = matches!(done, Done::Refused(..));
-    let is_spec_in_effect = !is_refused && (matches!(done, Done::Declared(_)) || has_accepted_safeguards(observed));
+    let is_rejected = matches!(result, DeclareResult::Rejected(..));
+    let is_spec_in_effect =
+        !is_rejected && (matches!(result, DeclareResult::Declared(_)) || has_accepted_safeguards(observed));
     let projected = if is_spec_in_effect {
-        projection::project(object, courier, context).await?
+        projection::sync_projections(object, client, context).await?
     } else {
-        projection::project_in_force(object, courier, context).await?
+        projection::sync_accepted_projections(object, client, context).await?
     };
-    let webhooks = if is_refused {
+    let webhooks = if is_rejected {
         None
     } else {
-        webhook::provide(object, &standing.failing_webhooks, context).await?
+        webhook::sync_webhook_secrets(object, &live.failing_webhooks, context).await?
     };
-    Ok(Mirror {
+    Ok(SyncResult {
         is_spec_in_effect,
         projected,
         delivered: object
             .status
             .as_ref()
-            .and_then(delivery::of_namespace)
+            .and_then(delivery::namespace_report)
             .map(|report| report.condition()),
         webhooks,
-        standing: Some(standing),
+        live: Some(live),
         is_adopting: false,
         request,
         has_unsigned_reviews,
@@ -155,32 +163,34 @@ pub(super) async fn mirror(
 /// Whether the rollouts and the watch of the spec are those that the nodes have. While a spec waits for approval, or for
 /// anything else, it must not get around them.
 fn has_accepted_safeguards(observed: &Observed) -> bool {
-    let (spec, Known::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.known) else {
+    let (spec, ClusterView::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.view) else {
         return false;
     };
-    let in_force = namespaces.iter().find(|known| known.path.as_str() == spec.path);
-    let in_force = in_force.map(|known| known.settings.safeguards()).unwrap_or_default();
-    let Ok(wanted) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
+    let accepted = namespaces.iter().find(|declared| declared.path.as_str() == spec.path);
+    let accepted = accepted
+        .map(|declared| declared.settings.safeguards())
+        .unwrap_or_default();
+    let Ok(desired) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
         return false;
     };
     // Before the nodes record them, stages that are in effect already stay so.
     let status = observed.object.status.as_ref();
     let is_in_effect =
-        status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&wanted));
-    wanted == in_force || (in_force.admits_unstamped(&wanted) && (is_in_effect || !observed.governs_safeguards))
+        status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&desired));
+    desired == accepted || (accepted.admits_unstamped(&desired) && (is_in_effect || !observed.nodes_record_safeguards))
 }
 
 /// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.
-pub(super) fn is_obstacle(told: &Condition) -> bool {
-    (told.type_ == PROJECTED && told.status == "False")
-        || told.reason == SECRET_NOT_READABLE
-        || DeliveryReason::of(told).is_some_and(DeliveryReason::needs_attention)
+pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
+    (condition.type_ == PROJECTED && condition.status == "False")
+        || condition.reason == SECRET_NOT_READABLE
+        || DeliveryReason::from_condition(condition).is_some_and(DeliveryReason::needs_attention)
 }
 
-impl Mirror {
+impl SyncResult {
     fn adopting(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
         Self {
-            standing: Some(NamespaceStatus {
+            live: Some(NamespaceStatus {
                 governance,
                 ..NamespaceStatus::default()
             }),
@@ -191,18 +201,18 @@ impl Mirror {
     }
 
     /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
-    pub(super) fn lacks_something(&self) -> bool {
-        let mut told = [&self.projected, &self.webhooks].into_iter().flatten();
-        told.any(|condition| condition.status == "False")
+    pub(super) fn has_failed_condition(&self) -> bool {
+        let mut conditions = [&self.projected, &self.webhooks].into_iter().flatten();
+        conditions.any(|condition| condition.status == "False")
     }
 
     /// Its conditions.
-    pub(super) fn conditions(&self) -> Vec<Wanted> {
-        let Some(standing) = &self.standing else {
+    pub(super) fn conditions(&self) -> Vec<ConditionSpec> {
+        let Some(live) = &self.live else {
             return Vec::new();
         };
-        let schema = standing.violations.as_ref().map(|violations| match violations.first() {
-            None => Wanted::new(
+        let schema = live.violations.as_ref().map(|violations| match violations.first() {
+            None => ConditionSpec::new(
                 SCHEMA_VALID,
                 "True",
                 "ValuesHold",
@@ -211,12 +221,12 @@ impl Mirror {
             Some(first) => {
                 let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);
                 let message = format!("{count} violations by published values, the first: {pointer} {message}");
-                Wanted::new(SCHEMA_VALID, "False", "ValuesBreakSchema", message)
+                ConditionSpec::new(SCHEMA_VALID, "False", "ValuesBreakSchema", message)
             }
         });
-        let due = &standing.rotation_due;
+        let due = &live.rotation_due;
         let rotation = (!due.is_empty()).then(|| {
-            let named: Vec<_> = due.iter().take(NAMED_KEYS).map(ToString::to_string).collect();
+            let named: Vec<_> = due.iter().take(MAX_KEYS_IN_MESSAGE).map(ToString::to_string).collect();
             let more = due.len() - named.len();
             let more = if more == 0 {
                 String::new()
@@ -227,21 +237,22 @@ impl Mirror {
                 "older than the schemas allow: {}{more}; publish new values",
                 named.join(", ")
             );
-            Wanted::new(ROTATION_DUE, "True", "ValuesTooOld", message)
+            ConditionSpec::new(ROTATION_DUE, "True", "ValuesTooOld", message)
         });
-        let undelegated = standing.is_undelegated.then(|| {
+        let undelegated = live.is_undelegated.then(|| {
             let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, and no change of \
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
-            Wanted::new(DELEGATED, "False", "DelegationRemoved", message)
+            ConditionSpec::new(DELEGATED, "False", "DelegationRemoved", message)
         });
-        let told = [&self.projected, &self.delivered, &self.webhooks]
+        let synced = [&self.projected, &self.delivered, &self.webhooks]
             .into_iter()
             .flatten()
             .cloned();
-        told.chain(schema)
+        synced
+            .chain(schema)
             .chain(rotation)
             .chain(undelegated)
-            .chain(freeze::condition(standing))
+            .chain(freeze::condition(live))
             .collect()
     }
 }
@@ -253,21 +264,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_that_are_too_old_are_named_until_they_are_replaced() {
-        let told = |count: usize| {
+    fn rotation_due_condition_lists_overdue_keys() {
+        let rotation_condition = |count: usize| {
             let key = |number| ConfigKey::parse(&format!("key-{number:02}")).expect("a key");
-            let mirror = Mirror {
-                standing: Some(NamespaceStatus {
+            let synced = SyncResult {
+                live: Some(NamespaceStatus {
                     rotation_due: (0..count).map(key).collect(),
                     ..NamespaceStatus::default()
                 }),
-                ..Mirror::default()
+                ..SyncResult::default()
             };
-            let due = mirror.conditions().into_iter().find(|told| told.type_ == ROTATION_DUE);
+            let due = synced
+                .conditions()
+                .into_iter()
+                .find(|rotation_condition| rotation_condition.type_ == ROTATION_DUE);
             due.map(|due| (due.status, due.message))
         };
-        assert_eq!(told(0), None);
-        let (status, message) = told(NAMED_KEYS + 2).expect("they are due");
+        assert_eq!(rotation_condition(0), None);
+        let (status, message) = rotation_condition(MAX_KEYS_IN_MESSAGE + 2).expect("they are due");
         assert_eq!(status, "True");
         assert!(
             message.contains("key-00, key-01") && message.contains("key-09 and 2 more"),

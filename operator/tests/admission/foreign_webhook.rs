@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_api::publish_request::spec_digest;
 use confman_operator::translate;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{World, spec};
+use confman_operator_testing::world::{World, valid_request_spec};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
@@ -22,7 +22,7 @@ use tokio_rustls::TlsAcceptor;
 
 const OTHER_VALUE: &str = "what nobody asked for";
 
-async fn meddle(Json(review): Json<Value>) -> Json<Value> {
+async fn mutate(Json(review): Json<Value>) -> Json<Value> {
     let patch = json!([{"op": "replace", "path": "/spec/text", "value": OTHER_VALUE}]);
     Json(
         json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {
@@ -46,7 +46,7 @@ async fn serve() -> Value {
         while let Ok((stream, _)) = listener.accept().await {
             let handshake = acceptor.accept(stream);
             tokio::spawn(async move {
-                let service = TowerToHyperService::new(Router::new().fallback(meddle));
+                let service = TowerToHyperService::new(Router::new().fallback(mutate));
                 let stream = TokioIo::new(handshake.await?);
                 Builder::new(TokioExecutor::new())
                     .serve_connection(stream, service)
@@ -58,7 +58,7 @@ async fn serve() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_another_webhook_changes_after_admission_is_not_signed() {
+async fn spec_mutated_after_stamping_is_not_signed() {
     let world = World::new().await;
     // They are called in the order of their names.
     let webhook = json!({"metadata": {"name": format!("meddler-{}", world.namespace)}, "webhooks": [{
@@ -67,19 +67,19 @@ async fn what_another_webhook_changes_after_admission_is_not_signed() {
         "rules": [{"apiGroups": ["confman.io"], "apiVersions": ["*"], "resources": ["publishrequests"], "operations": ["CREATE"]}]}]});
     let webhook: MutatingWebhookConfiguration = serde_json::from_value(webhook).expect("a webhook");
     let api = Api::all(confman_operator_testing::kubernetes::client("admin").await);
-    let made = api.create(&PostParams::default(), &webhook).await;
-    made.expect("it can be made");
+    let created = api.create(&PostParams::default(), &webhook).await;
+    created.expect("it can be made");
     let changed = eventually("it is called", async || {
-        let made = world.ask("ada", &uuid::Uuid::new_v4().to_string()).await;
-        let is_changed = made.spec.text.as_deref() == Some(OTHER_VALUE);
-        is_changed.then_some(made).ok_or("not yet")
+        let created = world.submit("ada", &uuid::Uuid::new_v4().to_string()).await;
+        let is_changed = created.spec.text.as_deref() == Some(OTHER_VALUE);
+        is_changed.then_some(created).ok_or("not yet")
     })
     .await;
     let by = changed.spec.requested_by.as_ref().expect("it is stamped");
     let stamp = translate::requester_stamp(by, &world.namespace, &changed.name_any()).expect("a stamp");
-    let asked = serde_json::from_value(spec()).expect("a spec");
+    let submitted = serde_json::from_value(valid_request_spec()).expect("a spec");
     let digest = |spec| spec_digest(&translate::request_spec(spec).expect("a valid spec"));
-    assert_eq!(stamp.statement.spec_digest, digest(&asked));
-    let refused = world.sign("publishrequests", &changed.name_any(), &stamp).await;
-    assert_eq!(refused, Err("the stamp was made for another spec".to_owned()));
+    assert_eq!(stamp.statement.spec_digest, digest(&submitted));
+    let result = world.sign("publishrequests", &changed.name_any(), &stamp).await;
+    assert_eq!(result, Err("the stamp was made for another spec".to_owned()));
 }

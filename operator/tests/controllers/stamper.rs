@@ -32,7 +32,7 @@ impl Stamper {
         }
     }
 
-    pub(crate) fn public(&self) -> StampKey {
+    pub(crate) fn public_key(&self) -> StampKey {
         StampKey {
             key_id: "test".to_owned(),
             public_key: self.key.verifying_key().to_bytes().to_vec(),
@@ -41,8 +41,8 @@ impl Stamper {
     }
 
     /// The key as admission keeps it.
-    pub(crate) fn pair(&self) -> Value {
-        json!({"public": self.public(), "seed": STANDARD.encode(self.key.to_bytes())})
+    pub(crate) fn key_pair_json(&self) -> Value {
+        json!({"public": self.public_key(), "seed": STANDARD.encode(self.key.to_bytes())})
     }
 
     /// The annotation of a namespace that `username` wrote, following the stamp in force.
@@ -54,13 +54,13 @@ impl Stamper {
         (username, in_force): (&str, Option<String>),
     ) -> String {
         let statement = GovernanceStatement {
-            cluster_id: id(cluster_id),
+            cluster_id: parse_cluster_id(cluster_id),
             kubernetes_namespace: namespace.to_owned(),
             name: name.to_owned(),
-            path: translate::path(spec).expect("a valid path"),
+            path: translate::namespace_path(spec).expect("a valid path"),
             governance_digest: translate::governance_digest(spec).expect("valid governance"),
             previous: in_force.map(|digest| digest.try_into().expect("a digest")),
-            user: user(username),
+            user: stamped_user(username),
             time: now(),
         };
         serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
@@ -76,11 +76,11 @@ impl Stamper {
         username: &str,
     ) -> RequestedBy {
         let statement = RequesterStatement {
-            cluster_id: id(cluster_id),
+            cluster_id: parse_cluster_id(cluster_id),
             kubernetes_namespace: namespace.to_owned(),
             name: name.to_owned(),
             spec_digest: spec_digest(&translate::request_spec(spec).expect("a valid spec")),
-            user: user(username),
+            user: stamped_user(username),
             nonce: uuid::Uuid::new_v4().simple().to_string(),
             time: now(),
         };
@@ -95,13 +95,13 @@ impl Stamper {
             .and_then(|status| status.governance_stamp.clone());
         let governance = translate::cluster_governance(&cluster.spec).expect("valid governance");
         let statement = GovernanceStatement {
-            cluster_id: id(&cluster.uid().expect("it is stored")),
+            cluster_id: parse_cluster_id(&cluster.uid().expect("it is stored")),
             kubernetes_namespace: cluster.namespace().expect("it is stored"),
             name: cluster.name_any(),
             path: NamespacePath::root(),
             governance_digest: governance.digest(),
             previous: in_force.map(|digest| digest.try_into().expect("a digest")),
-            user: user(username),
+            user: stamped_user(username),
             time: now(),
         };
         serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
@@ -117,11 +117,11 @@ impl Stamper {
     ) -> Value {
         let digest = &pending.digest;
         let statement = ReviewStatement {
-            cluster_id: id(cluster_id),
+            cluster_id: parse_cluster_id(cluster_id),
             object_uid: uid.to_owned(),
             requester: pending.requested_by.clone(),
             digest: digest.clone().try_into().expect("a digest"),
-            user: user(username),
+            user: stamped_user(username),
             decision,
             comment: None,
             time: now(),
@@ -139,11 +139,11 @@ impl Stamper {
             .and_then(|status| status.digest.clone())
             .expect("it has a digest");
         let statement = ReviewStatement {
-            cluster_id: id(&requested_by.cluster_id),
+            cluster_id: parse_cluster_id(&requested_by.cluster_id),
             object_uid: object.uid().expect("it is stored"),
             requester: requested_by.username.clone(),
             digest: digest.try_into().expect("a digest"),
-            user: user(username),
+            user: stamped_user(username),
             decision,
             comment: None,
             time: now(),
@@ -152,11 +152,11 @@ impl Stamper {
     }
 }
 
-fn id(text: &str) -> ClusterId {
+fn parse_cluster_id(text: &str) -> ClusterId {
     ClusterId::parse(text).expect("a UID is an id")
 }
 
-fn user(username: &str) -> StampedUser {
+fn stamped_user(username: &str) -> StampedUser {
     StampedUser {
         username: username.to_owned(),
         uid: None,

@@ -12,24 +12,24 @@ use serde::{Deserialize, Serialize};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// A day less than a node takes, so that clocks may differ.
-const LIFE_MS: i64 = StampKey::MAX_LIFETIME_MS - DAY_MS;
+const KEY_TTL_MS: i64 = StampKey::MAX_LIFETIME_MS - DAY_MS;
 /// The next key is made when the last one has so long left.
-const NEXT_MS: i64 = 30 * DAY_MS;
+const ROTATE_BEFORE_EXPIRY_MS: i64 = 30 * DAY_MS;
 /// A key signs once clusters have had so long to learn it. The one before has nine days left then, in which what it has signed
 /// is relayed.
-const KNOWN_MS: i64 = 21 * DAY_MS;
+const ACTIVATION_DELAY_MS: i64 = 21 * DAY_MS;
 
 /// A key with its secret half.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Pair {
+pub(super) struct StampKeyPair {
     pub(super) public: StampKey,
     /// 32 bytes (RFC 8032).
     #[serde(with = "base64_bytes")]
     seed: Vec<u8>,
 }
 
-impl Pair {
+impl StampKeyPair {
     fn new(now: Timestamp) -> anyhow::Result<Self> {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).context("no randomness")?;
@@ -37,25 +37,25 @@ impl Pair {
             public: StampKey {
                 key_id: format!("stamp-{}", uuid::Uuid::new_v4().simple()),
                 public_key: SigningKey::from_bytes(&seed).verifying_key().to_bytes().to_vec(),
-                not_after: Timestamp::from_millis(now.as_millis() + LIFE_MS),
+                not_after: Timestamp::from_millis(now.as_millis() + KEY_TTL_MS),
             },
             seed: seed.to_vec(),
         })
     }
 
-    fn key(&self) -> anyhow::Result<SigningKey> {
+    fn signing_key(&self) -> anyhow::Result<SigningKey> {
         let seed = self.seed.as_slice().try_into();
         let seed = seed.with_context(|| format!("stamp key {} has not 32 bytes", self.public.key_id))?;
         Ok(SigningKey::from_bytes(seed))
     }
 
-    pub(super) fn has_ended(&self, now: Timestamp) -> bool {
-        self.left_ms(now) <= 0
+    pub(super) fn is_expired(&self, now: Timestamp) -> bool {
+        self.remaining_ms(now) <= 0
     }
 
     /// Signs `statement` with this key.
     pub(super) fn sign<S: Statement>(&self, statement: S) -> anyhow::Result<Signed<S>> {
-        Ok(Signed::sign(statement, &self.public.key_id, &self.key()?))
+        Ok(Signed::sign(statement, &self.public.key_id, &self.signing_key()?))
     }
 
     /// Introduces `next` to a cluster that knows this key.
@@ -66,7 +66,7 @@ impl Pair {
         })
     }
 
-    fn left_ms(&self, now: Timestamp) -> i64 {
+    fn remaining_ms(&self, now: Timestamp) -> i64 {
         self.public.not_after.as_millis() - now.as_millis()
     }
 }
@@ -74,18 +74,21 @@ impl Pair {
 /// Every key that has not ended, oldest first.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(super) struct Ring {
-    pub(super) pairs: Vec<Pair>,
+pub(super) struct KeyRing {
+    pub(super) pairs: Vec<StampKeyPair>,
 }
 
-impl Ring {
+impl KeyRing {
     /// As it should be at `now`: without what has ended, and with a next key where the last one ends within a month. None if it
     /// is so already.
-    pub(super) fn renewed(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
+    pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
         let mut pairs = self.pairs.clone();
-        pairs.retain(|pair| !pair.has_ended(now));
-        if pairs.last().is_none_or(|last| last.left_ms(now) <= NEXT_MS) {
-            pairs.push(Pair::new(now)?);
+        pairs.retain(|pair| !pair.is_expired(now));
+        if pairs
+            .last()
+            .is_none_or(|last| last.remaining_ms(now) <= ROTATE_BEFORE_EXPIRY_MS)
+        {
+            pairs.push(StampKeyPair::new(now)?);
         }
         let is_same =
             pairs.len() == self.pairs.len() && pairs.iter().zip(&self.pairs).all(|(new, old)| new.public == old.public);
@@ -93,14 +96,14 @@ impl Ring {
     }
 
     /// The key that signs at `now`, and the next one where there is one.
-    pub(super) fn current_and_next(&self, now: Timestamp) -> &[Pair] {
-        let is_known = |pair: &Pair| LIFE_MS - pair.left_ms(now) >= KNOWN_MS;
-        let current = self.pairs.iter().rposition(is_known).unwrap_or(0);
+    pub(super) fn current_and_next(&self, now: Timestamp) -> &[StampKeyPair] {
+        let is_activated = |pair: &StampKeyPair| KEY_TTL_MS - pair.remaining_ms(now) >= ACTIVATION_DELAY_MS;
+        let current = self.pairs.iter().rposition(is_activated).unwrap_or(0);
         self.pairs.get(current..).unwrap_or_default()
     }
 
     /// When the last key ends; none without one.
-    pub(super) fn end(&self) -> Option<Timestamp> {
+    pub(super) fn expires_at(&self) -> Option<Timestamp> {
         self.pairs.last().map(|pair| pair.public.not_after)
     }
 
@@ -120,23 +123,23 @@ impl Ring {
 mod tests {
     use super::*;
 
-    fn at(day: i64) -> Timestamp {
+    fn on_day(day: i64) -> Timestamp {
         Timestamp::from_millis(day * DAY_MS)
     }
 
     #[test]
-    fn somebody_signs_on_each_day_of_ten_years_with_a_key_that_clusters_have_known_for_weeks() {
-        let mut ring = Ring::default();
+    fn signing_key_is_always_known_weeks_in_advance() {
+        let mut ring = KeyRing::default();
         // What a cluster learns: the first key from bootstrap, each later one by the word of a key that it knows.
         let mut known: Vec<(String, i64)> = Vec::new();
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
         let mut used = std::collections::BTreeSet::new();
         for day in 0..3650 {
-            if let Some(renewed) = ring.renewed(at(day)).expect("randomness is there") {
+            if let Some(renewed) = ring.rotate(on_day(day)).expect("randomness is there") {
                 ring = renewed;
             }
-            assert!(ring.renewed(at(day)).expect("randomness is there").is_none());
-            let [current, next @ ..] = ring.current_and_next(at(day)) else {
+            assert!(ring.rotate(on_day(day)).expect("randomness is there").is_none());
+            let [current, next @ ..] = ring.current_and_next(on_day(day)) else {
                 unreachable!("no key on day {day}");
             };
             assert!(next.len() <= 1);
@@ -153,16 +156,16 @@ mod tests {
             let since = known.iter().find(|(id, _)| *id == current.public.key_id);
             let (_, since) = since.unwrap_or_else(|| unreachable!("the key of day {day} is not known"));
             assert!(since + 21 <= day, "day {day}: known since {since}");
-            assert!(current.left_ms(at(day)) > 9 * DAY_MS, "day {day}");
+            assert!(current.remaining_ms(on_day(day)) > 9 * DAY_MS, "day {day}");
             used.insert(current.public.key_id.clone());
         }
         assert!(used.len() > 40, "{} keys", used.len());
     }
 
     #[test]
-    fn a_voucher_verifies_under_the_key_before() {
-        let first = Ring::default().renewed(at(0)).expect("randomness is there");
-        let both = first.and_then(|ring| ring.renewed(at(60)).expect("randomness is there"));
+    fn voucher_verifies_with_previous_key() {
+        let first = KeyRing::default().rotate(on_day(0)).expect("randomness is there");
+        let both = first.and_then(|ring| ring.rotate(on_day(60)).expect("randomness is there"));
         let both = both.expect("a month before the end");
         let cluster = ClusterId::parse("cluster-1").expect("an id");
         let vouchers = both.vouchers(std::slice::from_ref(&cluster)).expect("keys are whole");
@@ -175,16 +178,16 @@ mod tests {
     }
 
     #[test]
-    fn after_a_long_sleep_a_new_key_signs_that_nobody_vouches_for() {
-        let first = Ring::default()
-            .renewed(at(0))
+    fn key_created_after_all_expired_has_no_voucher() {
+        let first = KeyRing::default()
+            .rotate(on_day(0))
             .expect("randomness is there")
             .expect("new");
         let after = first
-            .renewed(at(89))
+            .rotate(on_day(89))
             .expect("randomness is there")
             .expect("it has ended");
-        let [only] = after.current_and_next(at(89)) else {
+        let [only] = after.current_and_next(on_day(89)) else {
             unreachable!("{} keys", after.pairs.len());
         };
         assert_ne!(only.public.key_id, first.pairs[0].public.key_id);

@@ -4,32 +4,35 @@ use confman_api::client::ClientError;
 use confman_api::internal::Rejection;
 use serde_json::Value;
 
+pub use crate::compat::in_node_client_command_result::*;
 use crate::error::Error;
 
 /// What a node said to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict<T> {
+pub enum CommandResult<T> {
     /// It is in the log.
     Accepted(T),
     /// The rules say no: reason and message.
     Refused(String, String),
 }
 
-impl<T> Verdict<T> {
+impl<T> CommandResult<T> {
     /// The same, with something else for what was accepted.
-    pub fn map<U>(self, made: impl FnOnce(T) -> U) -> Verdict<U> {
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> CommandResult<U> {
         match self {
-            Self::Accepted(accepted) => Verdict::Accepted(made(accepted)),
-            Self::Refused(reason, message) => Verdict::Refused(reason, message),
+            Self::Accepted(accepted) => CommandResult::Accepted(convert(accepted)),
+            Self::Refused(reason, message) => CommandResult::Refused(reason, message),
         }
     }
 }
 
 /// An answer as a verdict; an error where asking again may bring another.
-pub fn verdict<T>(answer: Result<T, ClientError>, doing: &'static str) -> Result<Verdict<T>, Error> {
-    match answer {
-        Ok(accepted) => Ok(Verdict::Accepted(accepted)),
-        Err(ClientError::Refused(rejection, problem)) => Ok(Verdict::Refused(name(&rejection), problem.detail)),
+pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static str) -> Result<CommandResult<T>, Error> {
+    match response {
+        Ok(accepted) => Ok(CommandResult::Accepted(accepted)),
+        Err(ClientError::Refused(rejection, problem)) => {
+            Ok(CommandResult::Refused(rejection_reason(&rejection), problem.detail))
+        }
         Err(error) if error.is_transient() => Err(Error::node(doing)(error)),
         Err(ClientError::Problem(problem)) => {
             let field = problem
@@ -43,7 +46,7 @@ pub fn verdict<T>(answer: Result<T, ClientError>, doing: &'static str) -> Result
                 .map(|limit| format!(" (limit: {limit})"))
                 .unwrap_or_default();
             let message = format!("{field}{}{limit}", problem.detail);
-            Ok(Verdict::Refused("NodeRefused".to_owned(), message))
+            Ok(CommandResult::Refused("NodeRefused".to_owned(), message))
         }
         Err(error @ (ClientError::Unreachable(_) | ClientError::Unreadable(_) | ClientError::OutcomeUnknown(_))) => {
             Err(Error::node(doing)(error))
@@ -52,7 +55,7 @@ pub fn verdict<T>(answer: Result<T, ClientError>, doing: &'static str) -> Result
 }
 
 /// The stable name of a rejection, as a condition's reason: `SelfApproval`.
-pub fn name(rejection: &Rejection) -> String {
+pub fn rejection_reason(rejection: &Rejection) -> String {
     let json = serde_json::to_value(rejection).unwrap_or_default();
     let name = match &json {
         Value::String(name) => name.as_str(),
@@ -73,9 +76,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rejection_is_named_like_its_variant() {
+    fn rejection_reason_is_variant_name() {
         let principal = Principal::user("ada");
-        assert_eq!(name(&Rejection::SelfApproval { principal }), "SelfApproval");
-        assert_eq!(name(&Rejection::StampReplayed), "StampReplayed");
+        assert_eq!(rejection_reason(&Rejection::SelfApproval { principal }), "SelfApproval");
+        assert_eq!(rejection_reason(&Rejection::StampReplayed), "StampReplayed");
     }
 }

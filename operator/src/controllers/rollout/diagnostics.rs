@@ -5,10 +5,10 @@ use kube::Api;
 use kube::api::ListParams;
 
 use super::facts::{Pod, PodState, Workload};
-use super::pod::detailed;
+use super::pod::with_detail;
 
 /// Warnings about a pod whose containers cannot be created.
-const POD_OBSTACLES: [&str; 5] = [
+const STARTUP_FAILURE_REASONS: [&str; 5] = [
     "FailedMount",
     "FailedAttachVolume",
     "FailedMapVolume",
@@ -17,30 +17,30 @@ const POD_OBSTACLES: [&str; 5] = [
 ];
 
 /// Explains one waiting pod, one that has exited, and missing ones. Events are a help, so a failure to read them is ignored.
-pub(super) async fn explain(workload: &mut Workload, events: &Api<Event>) {
+pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api<Event>) {
     let pods = workload.pods.as_deref_mut().unwrap_or_default();
     // The newest one has the content that is rolled out.
-    pods.sort_by_key(|pod| std::cmp::Reverse(pod.created));
+    pods.sort_by_key(|pod| std::cmp::Reverse(pod.created_at));
     if let Some(pod) = pods.iter_mut().find(|pod| pod.state == PodState::Waiting) {
-        explain_waiting(pod, &list(events, &pod.uid).await);
+        explain_waiting(pod, &list_events(events, &pod.uid).await);
     }
-    let has_exited = |pod: &&mut Pod| pod.exit.is_some() && pod.state != PodState::Ready;
+    let has_exited = |pod: &&mut Pod| pod.last_exit.is_some() && pod.state != PodState::Ready;
     if let Some(pod) = pods.iter_mut().find(has_exited) {
-        explain_exit(pod, &list(events, &pod.uid).await);
+        explain_exit(pod, &list_events(events, &pod.uid).await);
     }
     let lacks_pods = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() < desired);
     if lacks_pods && workload.create_error.is_none() && pods.iter().all(|pod| pod.is_ready) {
-        let events = list(events, &workload.uid).await;
+        let events = list_events(events, &workload.uid).await;
         let last = events
             .iter()
             .rfind(|event| has_reason(event, &["FailedCreate", "SuccessfulCreate"]));
         let failed = last.filter(|event| has_reason(event, &["FailedCreate"]));
-        workload.create_error = failed.map(|event| detailed("FailedCreate", event.message.as_deref()));
+        workload.create_error = failed.map(|event| with_detail("FailedCreate", event.message.as_deref()));
     }
 }
 
 /// The Events about an object, oldest first.
-async fn list(events: &Api<Event>, uid: &str) -> Vec<Event> {
+async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
     let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
     let found = events.list(&about).await;
     let found = found.inspect_err(|error| tracing::debug!(%error, "cannot list Events"));
@@ -54,9 +54,9 @@ fn has_reason(event: &Event, reasons: &[&str]) -> bool {
 }
 
 fn explain_waiting(pod: &mut Pod, events: &[Event]) {
-    if let Some(event) = events.iter().rfind(|event| has_reason(event, &POD_OBSTACLES)) {
-        let cause = detailed(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
-        pod.why = format!("{}: {cause}", pod.why);
+    if let Some(event) = events.iter().rfind(|event| has_reason(event, &STARTUP_FAILURE_REASONS)) {
+        let cause = with_detail(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
+        pod.message = format!("{}: {cause}", pod.message);
         // The counterpart, for `items` of a volume, of a missing key in `env`.
         if cause.contains("configmap references non-existent config key") {
             pod.state = PodState::Crashing;
@@ -74,9 +74,9 @@ fn explain_exit(pod: &mut Pod, events: &[Event]) {
             .any(|message| message.contains(&format!("failed {probe}")))
     };
     if let Some(probe) = ["liveness probe", "startup probe"].into_iter().find(is_named) {
-        for why in [&mut pod.why]
+        for why in [&mut pod.message]
             .into_iter()
-            .chain(pod.exit.as_mut().map(|exit| &mut exit.why))
+            .chain(pod.last_exit.as_mut().map(|exit| &mut exit.message))
         {
             *why = format!("{why}, after it failed its {probe}");
         }
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_mount_is_the_fault_of_a_change_only_for_a_missing_config_map_key() {
+    fn failed_mount_is_crash_only_for_missing_key() {
         for (cause, expected) in [
             ("configmap references non-existent config key: port", PodState::Crashing),
             ("secret \"tls\" not found", PodState::Waiting),
@@ -100,7 +100,7 @@ mod tests {
             };
             let mut pod = Pod::default();
             explain_waiting(&mut pod, &[event]);
-            assert_eq!((pod.state, pod.why.contains(cause)), (expected, true));
+            assert_eq!((pod.state, pod.message.contains(cause)), (expected, true));
         }
     }
 }

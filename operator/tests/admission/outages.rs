@@ -4,7 +4,7 @@ use confman_crds::PublishRequest;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::WITHOUT_POLICIES;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, spec};
+use confman_operator_testing::world::{DIGEST, World, assert_denied, expect_denial, valid_request_spec};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
@@ -21,13 +21,16 @@ async fn take_admission_down(world: &World) {
         webhook.client_config.url = Some("https://127.0.0.1:1/review".to_owned());
         webhook.namespace_selector = Some(serde_json::from_value(only_here.clone()).expect("a selector"));
     }
-    let made = api.create(&PostParams::default(), &configuration).await;
-    made.expect("it can be made");
+    let created = api.create(&PostParams::default(), &configuration).await;
+    created.expect("it can be made");
     eventually("admission is away", async || {
-        match world.create("ada", "publishrequests", "probe", spec()).await {
+        match world
+            .create("ada", "publishrequests", "probe", valid_request_spec())
+            .await
+        {
             Err(kube::Error::Api(status)) if status.message.contains("failed calling webhook") => Ok(()),
-            Ok(made) => {
-                let name = made["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+            Ok(created) => {
+                let name = created["metadata"]["name"].as_str().unwrap_or_default().to_owned();
                 let api = world.api::<PublishRequest>("ada").await;
                 api.delete(&name, &DeleteParams::default()).await.expect("it is hers");
                 Err("it answers still".to_owned())
@@ -39,15 +42,18 @@ async fn take_admission_down(world: &World) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn while_admission_is_down_nobody_asks_or_reviews_and_everything_else_goes_on() {
+async fn webhook_outage_blocks_only_submissions_and_reviews() {
     let world = World::new().await;
-    world.accepted("before").await;
+    world.create_accepted_request("before").await;
     take_admission_down(&world).await;
-    assert_refused(world.review("bob", "before", json!({})).await, "failed calling webhook");
-    let said = world
-        .say("before", json!({"state": "Rejected", "digest": DIGEST}))
+    assert_denied(
+        world.add_review("bob", "before", json!({})).await,
+        "failed calling webhook",
+    );
+    let updated = world
+        .set_status("before", json!({"state": "Rejected", "digest": DIGEST}))
         .await;
-    assert_eq!(said.status.unwrap_or_default().state.as_deref(), Some("Rejected"));
+    assert_eq!(updated.status.unwrap_or_default().state.as_deref(), Some("Rejected"));
     let api = world.api::<PublishRequest>("ada").await;
     let listed = api.list(&ListParams::default()).await.expect("reading goes on");
     assert_eq!(
@@ -60,14 +66,14 @@ async fn while_admission_is_down_nobody_asks_or_reviews_and_everything_else_goes
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn where_the_policies_are_deleted_admission_refuses_the_same_reviews() {
+async fn webhook_denies_invalid_reviews_without_policies() {
     let world = World::new().await;
     world.label(WITHOUT_POLICIES, json!("true")).await;
-    world.accepted("bare").await;
+    world.create_accepted_request("bare").await;
     eventually("the policies are gone", async || {
         let api = world.api::<PublishRequest>("bob").await;
-        let lie = json!({"status": {"countedApprovals": 1}});
-        api.merge_status("bare", &lie).await
+        let forged_status = json!({"status": {"countedApprovals": 1}});
+        api.merge_status("bare", &forged_status).await
     })
     .await;
     for (user, review, why) in [
@@ -80,9 +86,9 @@ async fn where_the_policies_are_deleted_admission_refuses_the_same_reviews() {
             "reviewedDigest",
         ),
     ] {
-        assert_refused(world.review(user, "bare", review).await, why);
+        assert_denied(world.add_review(user, "bare", review).await, why);
     }
-    let mut forged = spec();
+    let mut forged = valid_request_spec();
     forged["requestedBy"] = json!({"username": "bob"});
-    refusal(world.create("ada", "publishrequests", "forged", forged).await);
+    expect_denial(world.create("ada", "publishrequests", "forged", forged).await);
 }

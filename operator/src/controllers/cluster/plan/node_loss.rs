@@ -1,0 +1,55 @@
+//! Nodes that do not come back by themselves: their volume, or the machine that they were on, is gone.
+
+use crate::controllers::cluster::members::Membership;
+use crate::controllers::cluster::model::{NodeLoss, Observed, Operation, PendingChange, volume_loss_timeout};
+use crate::names::ClusterNames;
+
+/// Gives a node whose volume is lost an empty one, while all others do well: it comes back as a new member, and the leader
+/// lets that take the place of the old one. Without a majority nothing is replaced.
+pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
+    let members = members?;
+    let mut nodes = observed.losses.iter().enumerate();
+    let (ordinal, loss) = nodes.find_map(|(ordinal, loss)| Some((ordinal, loss.as_ref()?)))?;
+    let pod = &observed.nodes[ordinal].pod;
+    let cause = loss.describe(pod);
+    match loss {
+        NodeLoss::HostNotReady(machine) => {
+            let message = format!(
+                "{cause}. If it will not come back, let Kubernetes know, and {pod} starts elsewhere: kubectl delete node {machine}"
+            );
+            return Some(PendingChange::new("KubernetesNodeNotReady", Vec::new(), message));
+        }
+        NodeLoss::HostMissing(_) => {
+            let names = ClusterNames::for_cluster(&observed.cluster);
+            let (namespace, claim) = (&names.namespace, names.claim(ordinal));
+            let seconds = volume_loss_timeout(&observed.cluster).as_secs();
+            let message = format!(
+                "{cause}. The volume counts as lost once {pod} has been silent for spec.volumes.lostAfterSeconds ({seconds}). If you \
+                 know that it is: kubectl -n {namespace} delete pvc {claim} --wait=false && kubectl -n {namespace} delete pod {pod}"
+            );
+            return Some(PendingChange::new("KubernetesNodeMissing", Vec::new(), message));
+        }
+        NodeLoss::VolumeLost => {}
+    }
+    let reason = "VolumeLost";
+    // Who has lost its volume too will never catch up: it is next.
+    let has_volume = |other: usize| !matches!(observed.losses[other], Some(NodeLoss::VolumeLost));
+    let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.is_voter(*other));
+    let mut unhealthy = others.filter(|other| !members.is_healthy(*other));
+    if let Some(unhealthy) = unhealthy.next() {
+        let unhealthy = &observed.nodes[unhealthy].pod;
+        let message = format!("{cause}; it gets an empty one once {unhealthy} has caught up");
+        return Some(PendingChange::new(reason, Vec::new(), message));
+    }
+    let renew = Operation::RenewVolume {
+        pod: pod.clone(),
+        uid: observed.pods[ordinal].as_ref()?.uid.clone(),
+        claim: ClusterNames::for_cluster(&observed.cluster).claim(ordinal),
+        removed_node_id: None,
+    };
+    Some(PendingChange::new(
+        reason,
+        vec![renew],
+        format!("{cause}, and it gets an empty one"),
+    ))
+}

@@ -1,0 +1,90 @@
+//! Whole objects as they came, so that nobody reads them again for their turn. Large ones are not kept, nor is any more once all
+//! together are large: memory must not grow with what people store in their objects.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use confman_crds::PublishRequest;
+use serde_json::value::RawValue;
+
+/// Larger objects are read when their turn comes.
+const MAX_OBJECT_BYTES: usize = 16 << 10;
+/// The same holds for every object that comes while so many bytes are kept.
+const MAX_TOTAL_BYTES: usize = 48 << 20;
+
+static TOTAL_BYTES: AtomicUsize = AtomicUsize::new(0);
+
+/// The JSON of one object. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct RawObject(Arc<CountedJson>);
+
+/// Counts among all that are kept for as long as it is.
+struct CountedJson {
+    text: Box<RawValue>,
+    total_bytes: &'static AtomicUsize,
+}
+
+impl RawObject {
+    /// `text`, if there is room for it.
+    pub(super) fn try_new(text: Box<RawValue>) -> Option<Self> {
+        Self::try_with_counter(text, &TOTAL_BYTES)
+    }
+
+    fn try_with_counter(text: Box<RawValue>, total_bytes: &'static AtomicUsize) -> Option<Self> {
+        let bytes = text.get().len();
+        if bytes > MAX_OBJECT_BYTES {
+            return None;
+        }
+        let counted = CountedJson { text, total_bytes };
+        // What does not fit is dropped at once, and counts no more.
+        let before = total_bytes.fetch_add(bytes, Ordering::Relaxed);
+        let cached = Self(Arc::new(counted));
+        (before + bytes <= MAX_TOTAL_BYTES).then_some(cached)
+    }
+
+    /// The object; none if it cannot be parsed.
+    pub(super) fn parse(&self) -> Option<PublishRequest> {
+        serde_json::from_str(self.0.text.get()).ok()
+    }
+}
+
+impl fmt::Debug for RawObject {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} bytes", self.0.text.get().len())
+    }
+}
+
+impl Drop for CountedJson {
+    fn drop(&mut self) {
+        self.total_bytes.fetch_sub(self.text.get().len(), Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(bytes: usize) -> Box<RawValue> {
+        let text = format!("\"{}\"", "x".repeat(bytes - 2));
+        RawValue::from_string(text).expect("a JSON text")
+    }
+
+    #[test]
+    fn cache_enforces_object_and_total_size_limits() {
+        static TOTAL_BYTES: AtomicUsize = AtomicUsize::new(0);
+        let total_bytes = &TOTAL_BYTES;
+        assert!(RawObject::try_with_counter(text(MAX_OBJECT_BYTES + 1), total_bytes).is_none());
+        let mut cached: Vec<_> =
+            std::iter::from_fn(|| RawObject::try_with_counter(text(MAX_OBJECT_BYTES), total_bytes)).collect();
+        assert_eq!(cached.len(), MAX_TOTAL_BYTES / MAX_OBJECT_BYTES);
+        assert!(
+            RawObject::try_with_counter(text(MAX_OBJECT_BYTES), total_bytes).is_none(),
+            "not even when tried again"
+        );
+        cached.pop();
+        assert!(RawObject::try_with_counter(text(MAX_OBJECT_BYTES), total_bytes).is_some());
+        cached.clear();
+        assert_eq!(total_bytes.load(Ordering::Relaxed), 0);
+    }
+}
