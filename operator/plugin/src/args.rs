@@ -5,7 +5,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use crate::candidates;
 use crate::command::Command;
 use crate::connection::Options;
-use crate::suggested;
+use crate::suggestion;
 
 const EXIT_CODES: &str = "\
 Exit codes: 0 success, 1 failure, 2 usage error, 3 denied, rejected or undone, 4 not found, 5 timeout, 6 integrity failure, \
@@ -17,7 +17,7 @@ A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (paymen
 /// Submit, review and read configuration in Confman.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-confman", bin_name = "kubectl confman", version, about, after_help = EXIT_CODES)]
-#[command(mut_args = candidates::for_option)]
+#[command(mut_args = candidates::add_completion)]
 pub(crate) struct Args {
     /// How Kubernetes and the nodes are reached, and how the answer is printed.
     #[command(flatten)]
@@ -29,9 +29,9 @@ pub(crate) struct Args {
 
 impl Args {
     /// What this program was called with. It ends here if that makes no sense, or only asks for help.
-    pub(crate) fn read() -> Self {
+    pub(crate) fn parse_or_exit() -> Self {
         let matches = Self::command().get_matches();
-        suggested::remember(&Self::command(), &matches);
+        suggestion::record_options(&Self::command(), &matches);
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
 }
@@ -47,18 +47,18 @@ mod tests {
     /// An argument with the name of an option that every command has would be taken for it: `tree payments` would look into the
     /// Kubernetes namespace `payments`.
     #[test]
-    fn no_command_names_an_argument_like_an_option_that_every_command_has() {
+    fn subcommand_arguments_do_not_shadow_global_options() {
         let all = Args::command();
-        let everywhere: BTreeSet<_> = all.get_arguments().map(clap::Arg::get_id).collect();
+        let global_ids: BTreeSet<_> = all.get_arguments().map(clap::Arg::get_id).collect();
         for command in all.get_subcommands() {
             let mut own = command.get_arguments().map(clap::Arg::get_id);
-            let taken = own.find(|own| everywhere.contains(own));
-            assert_eq!(taken, None, "{}", command.get_name());
+            let shadowed = own.find(|own| global_ids.contains(own));
+            assert_eq!(shadowed, None, "{}", command.get_name());
         }
     }
 
     #[test]
-    fn a_config_namespace_is_told_from_the_kubernetes_namespace() {
+    fn positional_namespace_does_not_set_kubernetes_namespace() {
         for command in ["tree", "watch"] {
             let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("it makes sense");
             assert_eq!(args.options.namespace, None, "{command}");
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn wait_takes_no_following_word_as_its_value() {
+    fn wait_flag_does_not_consume_next_argument() {
         let parses = |line: &str| Args::try_parse_from(format!("kubectl-confman submit {line}").split(' ')).is_ok();
         for line in [
             "--wait a/b 1",
@@ -86,18 +86,18 @@ mod tests {
     }
 
     #[test]
-    fn a_suggestion_repeats_where_and_as_whom_and_no_credential() {
-        let given = |line: &[&str]| {
+    fn suggestions_repeat_global_options_except_credentials() {
+        let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);
-            suggested::given(
+            suggestion::options_to_repeat(
                 &Args::command(),
                 &Args::command().try_get_matches_from(line).expect("it makes sense"),
             )
         };
-        assert_eq!(given(&["review"]), "");
-        let options = given(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
+        assert_eq!(repeated(&["review"]), "");
+        let options = repeated(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
         assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
-        let options = given(&[
+        let options = repeated(&[
             "get",
             "a/b",
             "--api-key",

@@ -12,27 +12,27 @@ use kube::config::Kubeconfig;
 
 use crate::connection::{Connection, Options};
 use crate::governance::Governed;
-use crate::request::{is_final, is_undoable, requester, subject};
-use crate::suggested::quoted;
-use crate::text::plain;
+use crate::request::{format_target, is_final, is_undoable, requester};
+use crate::suggestion::shell_quote;
+use crate::text::sanitize;
 
 /// Whoever presses a key does not wait for longer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The options of the unfinished line, such as `--context bob`.
-static TYPED: OnceLock<Options> = OnceLock::new();
+static TYPED_OPTIONS: OnceLock<Options> = OnceLock::new();
 
 /// Parses the global options of the line that is being completed.
 pub(crate) fn read_options(command: Command) {
     let matches = command.ignore_errors(true).try_get_matches().ok();
     let options = matches.and_then(|matches| Options::from_arg_matches(&matches).ok());
-    TYPED.get_or_init(|| options.unwrap_or_default());
+    TYPED_OPTIONS.get_or_init(|| options.unwrap_or_default());
 }
 
 /// Adds value completion to the global options that have it.
-pub(crate) fn for_option(option: Arg) -> Arg {
+pub(crate) fn add_completion(option: Arg) -> Arg {
     match option.get_id().as_str() {
-        "namespace" => option.add(ArgValueCandidates::new(places)),
+        "namespace" => option.add(ArgValueCandidates::new(kubernetes_namespaces)),
         "context" => option.add(ArgValueCandidates::new(contexts)),
         "confman" => option.add(ArgValueCandidates::new(clusters)),
         _ => option,
@@ -40,68 +40,70 @@ pub(crate) fn for_option(option: Arg) -> Arg {
 }
 
 /// Requests that are open.
-pub(crate) fn requests() -> Vec<CompletionCandidate> {
-    requests_that(|request| !is_final(request))
+pub(crate) fn open_requests() -> Vec<CompletionCandidate> {
+    requests_matching(|request| !is_final(request))
 }
 
 /// Requests whose undo window is open.
-pub(crate) fn undoable() -> Vec<CompletionCandidate> {
-    requests_that(is_undoable)
+pub(crate) fn undoable_requests() -> Vec<CompletionCandidate> {
+    requests_matching(is_undoable)
 }
 
-fn requests_that(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCandidate> {
-    let offered = |request: &PublishRequest| {
+fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCandidate> {
+    let to_candidate = |request: &PublishRequest| {
         let spec = &request.spec;
-        let about = format!(
+        let help = format!(
             "{} requests {}",
             requester(request),
-            subject(&spec.namespace_ref.name, spec)
+            format_target(&spec.namespace_ref.name, spec)
         );
-        CompletionCandidate::new(request.name_any()).help(Some(plain(&about).into()))
+        CompletionCandidate::new(request.name_any()).help(Some(sanitize(&help).into()))
     };
-    ask(async |connection| {
+    query(async |connection| {
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         requests
             .iter()
             .filter(|request| matches(request))
-            .map(offered)
+            .map(to_candidate)
             .collect()
     })
 }
 
 /// Requests that are open, and objects whose looser governance waits.
-pub(crate) fn decidable() -> Vec<CompletionCandidate> {
-    let governed = ask(async |connection| {
+pub(crate) fn reviewable() -> Vec<CompletionCandidate> {
+    let governed = query(async |connection| {
         let namespaces = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let clusters = connection.list::<ConfmanCluster>().await.unwrap_or_default();
-        offered(&namespaces).chain(offered(&clusters)).collect()
+        pending_governance(&namespaces)
+            .chain(pending_governance(&clusters))
+            .collect()
     });
-    requests().into_iter().chain(governed).collect()
+    open_requests().into_iter().chain(governed).collect()
 }
 
 /// Those of `objects` whose looser governance waits.
-fn offered<K: Governed>(objects: &[K]) -> impl Iterator<Item = CompletionCandidate> {
+fn pending_governance<K: Governed>(objects: &[K]) -> impl Iterator<Item = CompletionCandidate> {
     objects.iter().filter_map(|object| {
-        let pending = object.standing().pending?;
-        let about = format!("{} requests {}", pending.requested_by, pending.loosens);
-        Some(CompletionCandidate::new(object.address()).help(Some(plain(&about).into())))
+        let pending = object.governance_state().pending?;
+        let help = format!("{} requests {}", pending.requested_by, pending.loosens);
+        Some(CompletionCandidate::new(object.qualified_name()).help(Some(sanitize(&help).into())))
     })
 }
 
 /// Config namespaces.
 pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
-    let offered = |object: &ConfigNamespace| {
-        CompletionCandidate::new(object.name_any()).help(Some(plain(&object.spec.path).into()))
+    let to_candidate = |object: &ConfigNamespace| {
+        CompletionCandidate::new(object.name_any()).help(Some(sanitize(&object.spec.path).into()))
     };
-    ask(async |connection| {
+    query(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
-        objects.iter().map(offered).collect()
+        objects.iter().map(to_candidate).collect()
     })
 }
 
 /// Keys that somebody has asked about, and namespaces where another one may be.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
-    ask(async |connection| {
+    query(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         let keys = requests.iter().map(|request| &request.spec);
@@ -113,7 +115,7 @@ pub(crate) fn keys() -> Vec<CompletionCandidate> {
 
 /// Completion scripts expand candidates (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
 fn shell_safe(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
-    let safe: BTreeSet<_> = words.filter(|word| quoted(word) == *word).collect();
+    let safe: BTreeSet<_> = words.filter(|word| shell_quote(word) == *word).collect();
     safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
@@ -124,18 +126,18 @@ fn contexts() -> Vec<CompletionCandidate> {
 }
 
 /// Kubernetes namespaces that a context is in, or that have config namespaces which the caller may see.
-fn places() -> Vec<CompletionCandidate> {
+fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
     let contexts = kubeconfig().contexts.into_iter();
-    let of_contexts = contexts.filter_map(|named| named.context?.namespace);
-    let seen = ask(async |connection| connection.places().await.into_iter().collect());
-    let all: BTreeSet<_> = of_contexts.chain(seen).collect();
+    let from_contexts = contexts.filter_map(|named| named.context?.namespace);
+    let visible = query(async |connection| connection.namespaces_in_use().await.into_iter().collect());
+    let all: BTreeSet<_> = from_contexts.chain(visible).collect();
     all.into_iter().map(CompletionCandidate::new).collect()
 }
 
 /// Clusters, each with its Kubernetes namespace.
 fn clusters() -> Vec<CompletionCandidate> {
-    ask(async |connection| {
-        let mut clusters = connection.clusters_everywhere().await;
+    query(async |connection| {
+        let mut clusters = connection.list_all_clusters().await;
         if clusters.is_empty() {
             clusters = connection.list().await.unwrap_or_default();
         }
@@ -146,7 +148,7 @@ fn clusters() -> Vec<CompletionCandidate> {
 }
 
 fn kubeconfig() -> Kubeconfig {
-    let found = match typed_so_far().kubeconfig {
+    let found = match typed_options().kubeconfig {
         Some(file) => Kubeconfig::read_from(file),
         None => Kubeconfig::read(),
     };
@@ -154,18 +156,18 @@ fn kubeconfig() -> Kubeconfig {
 }
 
 /// Nothing is offered where nobody answers: the line is somebody's to finish.
-fn ask<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
+fn query<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
     let found = async {
-        let connection = Connection::open(&typed_so_far()).ok()?;
+        let connection = Connection::open(&typed_options()).ok()?;
         Some(find(&connection).await)
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let found = runtime.map(|runtime| runtime.block_on(async { tokio::time::timeout(PATIENCE, found).await }));
+    let found = runtime.map(|runtime| runtime.block_on(async { tokio::time::timeout(LOOKUP_TIMEOUT, found).await }));
     found.ok().and_then(Result::ok).flatten().unwrap_or_default()
 }
 
-fn typed_so_far() -> Options {
-    TYPED.get().cloned().unwrap_or_default()
+fn typed_options() -> Options {
+    TYPED_OPTIONS.get().cloned().unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -173,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_that_a_shell_would_expand_are_not_offered() {
+    fn keys_with_shell_metacharacters_are_not_offered() {
         let keys = ["a/$(id)", "a/`id`", "a/b c", "a/b>c", "a/Logging:Level"].map(str::to_owned);
         let offered = shell_safe(keys.into_iter());
         let offered: Vec<_> = offered.iter().map(|it| it.get_value().to_string_lossy()).collect();

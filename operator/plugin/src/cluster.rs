@@ -7,41 +7,41 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind, kubernetes};
+use crate::failure::{Failure, FailureKind, kube_failure};
 
 impl Connection {
     /// The cluster that `--confman` names, or that of `reference`; without either the only one here, or of all Kubernetes.
     pub(crate) async fn cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
-        let named = self.options.confman.as_deref().map(named);
+        let named = self.options.confman.as_deref().map(parse_cluster_ref);
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
             return self
-                .cluster_in(namespace.as_ref().unwrap_or(&self.namespace), name)
+                .get_cluster(namespace.as_ref().unwrap_or(&self.namespace), name)
                 .await;
         }
-        let here = self.list().await?;
-        if !here.is_empty() {
-            return only(here, &self.namespace);
+        let local = self.list().await?;
+        if !local.is_empty() {
+            return exactly_one(local, &self.namespace);
         }
         // A team's members may see no cluster but the one that their config namespaces refer to.
         let namespaces = self.list::<ConfigNamespace>().await.unwrap_or_default();
-        match Vec::from_iter(self.referred_elsewhere(&namespaces)).as_slice() {
-            [(namespace, name)] => self.cluster_in(namespace, name).await,
-            _ => only(self.clusters_everywhere().await, &self.namespace),
+        match Vec::from_iter(self.external_cluster_refs(&namespaces)).as_slice() {
+            [(namespace, name)] => self.get_cluster(namespace, name).await,
+            _ => exactly_one(self.list_all_clusters().await, &self.namespace),
         }
     }
 
     /// Clusters in other Kubernetes namespaces that `namespaces` refer to, as far as the caller may see them.
-    pub(crate) async fn clusters_elsewhere(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
+    pub(crate) async fn external_clusters(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
         let found = self
-            .referred_elsewhere(namespaces)
+            .external_cluster_refs(namespaces)
             .into_iter()
-            .map(|(namespace, name)| self.cluster_in(namespace, name));
+            .map(|(namespace, name)| self.get_cluster(namespace, name));
         let found = futures::future::join_all(found).await;
         found.into_iter().filter_map(Result::ok).collect()
     }
 
     /// Kubernetes namespace and name of the clusters that `namespaces` refer to outside this one.
-    fn referred_elsewhere<'n>(&self, namespaces: &'n [ConfigNamespace]) -> BTreeSet<(&'n String, &'n String)> {
+    fn external_cluster_refs<'n>(&self, namespaces: &'n [ConfigNamespace]) -> BTreeSet<(&'n String, &'n String)> {
         let references = namespaces.iter().map(|object| &object.spec.cluster_ref);
         references
             .filter_map(|reference| Some((reference.namespace.as_ref()?, &reference.name)))
@@ -49,22 +49,22 @@ impl Connection {
             .collect()
     }
 
-    async fn cluster_in(&self, namespace: &str, name: &str) -> Result<ConfmanCluster, Failure> {
+    async fn get_cluster(&self, namespace: &str, name: &str) -> Result<ConfmanCluster, Failure> {
         let api = Api::<ConfmanCluster>::namespaced(self.client.clone(), namespace);
         let found = api.get_opt(name).await;
         let found = found
-            .map_err(|error| kubernetes(&format!("read ConfmanCluster {name} in namespace {namespace}"), &error))?;
+            .map_err(|error| kube_failure(&format!("read ConfmanCluster {name} in namespace {namespace}"), &error))?;
         match found {
             Some(cluster) => Ok(cluster),
-            None => Err(Kind::NotFound.because(format!(
+            None => Err(FailureKind::NotFound.with_message(format!(
                 "there is no ConfmanCluster {name} in namespace {namespace}.\n{}",
-                choose(&self.clusters_everywhere().await)
+                selection_hint(&self.list_all_clusters().await)
             ))),
         }
     }
 
     /// Every cluster that the caller may see; none where they may only look into some Kubernetes namespaces.
-    pub(crate) async fn clusters_everywhere(&self) -> Vec<ConfmanCluster> {
+    pub(crate) async fn list_all_clusters(&self) -> Vec<ConfmanCluster> {
         let all = Api::<ConfmanCluster>::all(self.client.clone());
         all.list(&ListParams::default())
             .await
@@ -74,7 +74,7 @@ impl Connection {
 }
 
 /// Reads `NAME` or `NAMESPACE/NAME`.
-fn named(text: &str) -> ClusterRef {
+fn parse_cluster_ref(text: &str) -> ClusterRef {
     let (namespace, name) = match text.split_once('/') {
         Some((namespace, name)) => (Some(namespace.to_owned()), name),
         None => (None, text),
@@ -85,19 +85,19 @@ fn named(text: &str) -> ClusterRef {
     }
 }
 
-fn only(mut found: Vec<ConfmanCluster>, namespace: &str) -> Result<ConfmanCluster, Failure> {
-    let how = choose(&found);
+fn exactly_one(mut found: Vec<ConfmanCluster>, namespace: &str) -> Result<ConfmanCluster, Failure> {
+    let hint = selection_hint(&found);
     match found.pop() {
         Some(only) if found.is_empty() => Ok(only),
-        Some(_) => Err(Kind::Usage.because(format!("there is more than one ConfmanCluster.\n{how}"))),
-        None => Err(Kind::NotFound.because(format!(
-            "there is no ConfmanCluster in namespace {namespace}, and you see none elsewhere.\n{how}"
+        Some(_) => Err(FailureKind::Usage.with_message(format!("there is more than one ConfmanCluster.\n{hint}"))),
+        None => Err(FailureKind::NotFound.with_message(format!(
+            "there is no ConfmanCluster in namespace {namespace}, and you see none elsewhere.\n{hint}"
         ))),
     }
 }
 
 /// What to add to the command, given the clusters that can be meant.
-fn choose(clusters: &[ConfmanCluster]) -> String {
+fn selection_hint(clusters: &[ConfmanCluster]) -> String {
     if clusters.is_empty() {
         return "Name one that you know of with --confman NAMESPACE/NAME, or choose another Kubernetes namespace with -n".to_owned();
     }
@@ -114,38 +114,38 @@ mod tests {
 
     use super::*;
 
-    fn clusters(places: &[(&str, &str)]) -> Vec<ConfmanCluster> {
+    fn clusters(names: &[(&str, &str)]) -> Vec<ConfmanCluster> {
         let cluster = |(namespace, name): &(&str, &str)| {
             let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
                 "metadata": {"name": name, "namespace": namespace}, "spec": {"image": "node", "rootAdmins": ["user:ada"]}});
             serde_json::from_value(cluster).expect("a cluster")
         };
-        places.iter().map(cluster).collect()
+        names.iter().map(cluster).collect()
     }
 
     #[test]
-    fn the_only_cluster_is_meant_and_of_several_one_is_to_be_chosen() {
-        let found = only(clusters(&[("platform", "demo")]), "shop").map(|cluster| cluster.name_any());
+    fn default_cluster_requires_exactly_one_candidate() {
+        let found = exactly_one(clusters(&[("platform", "demo")]), "shop").map(|cluster| cluster.name_any());
         assert_eq!(found.as_deref(), Ok("demo"));
-        let several = only(clusters(&[("platform", "demo"), ("apps", "test")]), "shop").expect_err("which one?");
+        let several = exactly_one(clusters(&[("platform", "demo"), ("apps", "test")]), "shop").expect_err("which one?");
         assert!(
-            several.kind == Kind::Usage
+            several.kind == FailureKind::Usage
                 && several
                     .message
                     .ends_with("--confman platform/demo, --confman apps/test"),
             "{several:?}"
         );
-        let none = only(Vec::new(), "shop").expect_err("there is none");
+        let none = exactly_one(Vec::new(), "shop").expect_err("there is none");
         assert!(
-            none.kind == Kind::NotFound && none.message.contains("--confman NAMESPACE/NAME"),
+            none.kind == FailureKind::NotFound && none.message.contains("--confman NAMESPACE/NAME"),
             "{none:?}"
         );
     }
 
     #[test]
-    fn a_cluster_is_named_with_its_kubernetes_namespace_or_without() {
+    fn cluster_ref_parses_with_or_without_namespace() {
         let parts = |text| {
-            let ClusterRef { name, namespace } = named(text);
+            let ClusterRef { name, namespace } = parse_cluster_ref(text);
             (namespace, name)
         };
         assert_eq!(parts("demo"), (None, "demo".to_owned()));

@@ -29,13 +29,13 @@ mod withdraw;
 
 use clap::Subcommand;
 
-use self::decide::Consent;
+use self::decide::DecisionArgs;
 use self::direct::Target;
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::NodeConnection;
+use crate::outcome::Decision;
 use crate::output::Format;
-use crate::verdict::Decision;
 
 /// The commands.
 #[derive(Debug, Subcommand)]
@@ -67,11 +67,11 @@ pub(crate) enum Command {
     /// List the requests that await your review, or show one.
     Review(review::Review),
     /// Approve another person's request.
-    Approve(Consent),
+    Approve(DecisionArgs),
     /// Reject another person's request.
-    Reject(Consent),
+    Reject(DecisionArgs),
     /// Publish an approved request, in a namespace with manual publishing.
-    Publish(Consent),
+    Publish(DecisionArgs),
     /// Withdraw your own request.
     Withdraw(withdraw::Withdraw),
     /// Undo a published request alone, within its undo window.
@@ -102,10 +102,10 @@ pub(crate) enum Command {
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
     let connection = || Connection::open(&options);
     if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
-        return Err(Kind::Usage.because("only `diff -f` prints Markdown"));
+        return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
     }
-    if let Some(done) = Box::pin(run_direct(&options, &command)).await {
-        return done;
+    if let Some(result) = Box::pin(run_direct(&options, &command)).await {
+        return result;
     }
     match command {
         Command::Status => status::run(&connection()?).await,
@@ -146,35 +146,41 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
     reason = "the other commands need Kubernetes, or choose for themselves"
 )]
 async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), Failure>> {
-    let chosen = async |target| direct::is_chosen(options, target).await.then_some(());
-    let deciding = match command {
-        Command::Approve(args) => args.deciding(Decision::Approve),
-        Command::Reject(args) => args.deciding(Decision::Reject),
-        Command::Publish(args) => args.deciding(Decision::Publish),
-        Command::Withdraw(args) => args.deciding(),
-        Command::Undo(args) => args.consent.deciding(Decision::Undo),
+    let require_direct = async |target| direct::should_use(options, target).await.then_some(());
+    let input = match command {
+        Command::Approve(args) => args.to_input(Decision::Approve),
+        Command::Reject(args) => args.to_input(Decision::Reject),
+        Command::Publish(args) => args.to_input(Decision::Publish),
+        Command::Withdraw(args) => args.to_input(),
+        Command::Undo(args) => args.consent.to_input(Decision::Undo),
         Command::Review(args) => {
             let name = args.name.as_deref();
-            chosen(name.map_or(Target::Any, Target::Request)).await?;
+            require_direct(name.map_or(Target::Any, Target::Request)).await?;
             return Some(direct::review::show(options, name, args.all).await);
         }
         Command::Submit(args) => {
-            chosen(Target::Place(&args.change.key)).await?;
+            require_direct(Target::Location(&args.change.key)).await?;
             return Some(direct::submit(options, args).await);
         }
         Command::Get(args) => {
-            let place = args.place.as_deref();
-            chosen(place.map_or(Target::Any, Target::Place)).await?;
-            let shown =
-                async { get::show(options, &Nodes::direct(options)?, &direct::place(place.unwrap_or("/"))?).await };
-            return Some(shown.await);
+            let location = args.place.as_deref();
+            require_direct(location.map_or(Target::Any, Target::Location)).await?;
+            let show_value = async {
+                get::show(
+                    options,
+                    &NodeConnection::direct(options)?,
+                    &direct::parse_location(location.unwrap_or("/"))?,
+                )
+                .await
+            };
+            return Some(show_value.await);
         }
         Command::Whoami => {
-            chosen(Target::Any).await?;
-            return Some(async { whoami::show(options, &Nodes::direct(options)?).await }.await);
+            require_direct(Target::Any).await?;
+            return Some(async { whoami::show(options, &NodeConnection::direct(options)?).await }.await);
         }
         _ => return None,
     };
-    chosen(deciding.name.map_or(Target::Any, Target::Request)).await?;
-    Some(direct::review::decide(options, deciding).await)
+    require_direct(input.name.map_or(Target::Any, Target::Request)).await?;
+    Some(direct::review::decide(options, input).await)
 }

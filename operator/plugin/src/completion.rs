@@ -8,35 +8,35 @@ use clap::CommandFactory as _;
 
 use crate::args::Args;
 use crate::candidates;
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 use crate::output;
 
-const NAME: &str = "kubectl_complete-confman";
+const COMPLETION_BINARY: &str = "kubectl_complete-confman";
 /// The shell must not offer files where nothing is offered here.
-const NO_FILES: &str = ":4";
+const DIRECTIVE_NO_FILES: &str = ":4";
 /// Nor put a space behind a word that goes on.
-const GOES_ON: &str = ":6";
+const DIRECTIVE_NO_SPACE: &str = ":6";
 
 /// The words that are to be completed, the last of them perhaps empty; none if this is an ordinary call.
-pub(crate) fn asked_for(words: impl IntoIterator<Item = OsString>) -> Option<Vec<OsString>> {
+pub(crate) fn words_to_complete(words: impl IntoIterator<Item = OsString>) -> Option<Vec<OsString>> {
     let words: Vec<_> = words.into_iter().collect();
     let program = Path::new(words.first()?).file_stem()?;
-    (program == NAME).then_some(words)
+    (program == COMPLETION_BINARY).then_some(words)
 }
 
 /// Prints what the last word may become.
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
     candidates::read_options(Args::command());
-    output::write(&answer(words)?)
+    output::write(&render_candidates(words)?)
 }
 
-fn answer(words: Vec<OsString>) -> Result<String, Failure> {
+fn render_candidates(words: Vec<OsString>) -> Result<String, Failure> {
     let last = words.len().saturating_sub(1);
-    let here = std::env::current_dir().ok();
+    let current_dir = std::env::current_dir().ok();
     // Like kubectl: among twenty options the only name would not be completed.
     let wants_options = words.last().is_some_and(|word| word.to_string_lossy().starts_with('-'));
-    let candidates = clap_complete::engine::complete(&mut Args::command(), words, last, here.as_deref())
-        .map_err(|error| Kind::Fault.because(format!("cannot complete: {error}")))?;
+    let candidates = clap_complete::engine::complete(&mut Args::command(), words, last, current_dir.as_deref())
+        .map_err(|error| FailureKind::Runtime.with_message(format!("cannot complete: {error}")))?;
     let mut lines = String::new();
     for candidate in candidates.iter().filter(|candidate| !candidate.is_hide_set()) {
         let value = candidate.get_value().to_string_lossy();
@@ -47,7 +47,11 @@ fn answer(words: Vec<OsString>) -> Result<String, Failure> {
         let help = help.lines().next().unwrap_or_default();
         lines.extend([&value, "\t", help, "\n"]);
     }
-    let directive = if lines.contains("/\t") { GOES_ON } else { NO_FILES };
+    let directive = if lines.contains("/\t") {
+        DIRECTIVE_NO_SPACE
+    } else {
+        DIRECTIVE_NO_FILES
+    };
     Ok(format!("{lines}{directive}\n"))
 }
 
@@ -56,21 +60,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_are_offered_to_those_who_begin_one_and_names_to_the_others() {
+    fn options_are_offered_only_after_dash() {
         let offered = |words: &[&str]| {
-            let words = [NAME].iter().chain(words).map(OsString::from);
-            let answer = answer(words.collect()).expect("it can be completed");
-            let words = answer
+            let words = [COMPLETION_BINARY].iter().chain(words).map(OsString::from);
+            let rendered = render_candidates(words.collect()).expect("it can be completed");
+            let words = rendered
                 .lines()
                 .map(|line| line.split('\t').next().unwrap_or_default().to_owned());
             words.collect::<Vec<_>>()
         };
-        assert_eq!(offered(&["su"]), ["submit", NO_FILES]);
-        assert_eq!(offered(&["submit", "payments/limit", "--re"]), ["--reason", NO_FILES]);
-        assert_eq!(offered(&["submit", "payments/limit", ""]), [NO_FILES]);
+        assert_eq!(offered(&["su"]), ["submit", DIRECTIVE_NO_FILES]);
+        assert_eq!(
+            offered(&["submit", "payments/limit", "--re"]),
+            ["--reason", DIRECTIVE_NO_FILES]
+        );
+        assert_eq!(offered(&["submit", "payments/limit", ""]), [DIRECTIVE_NO_FILES]);
         assert_eq!(
             offered(&["submit", "payments/limit", "--file", "Cargo"]),
-            ["Cargo.toml", NO_FILES]
+            ["Cargo.toml", DIRECTIVE_NO_FILES]
         );
     }
 }

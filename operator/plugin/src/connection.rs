@@ -13,10 +13,10 @@ use kube::{Api, Client, Config, Resource};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::failure::{Failure, Kind, kubernetes};
+use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::kubeconfig;
 use crate::output::Format;
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::suggestion::KUBECTL_CONFMAN;
 
 /// Options that every command has.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -93,7 +93,7 @@ pub(crate) struct Options {
 
 impl Options {
     /// Whether an option is given that only makes sense with Kubernetes.
-    pub(crate) fn names_kubernetes(&self) -> bool {
+    pub(crate) fn has_kubernetes_option(&self) -> bool {
         let names = [&self.namespace, &self.context, &self.impersonate, &self.confman];
         self.kubeconfig.is_some() || names.iter().any(|name| name.is_some())
     }
@@ -123,11 +123,11 @@ impl Connection {
     /// Reads the kubeconfig; nothing is sent yet.
     pub(crate) fn open(options: &Options) -> Result<Self, Failure> {
         if options.no_kubernetes {
-            return Err(Kind::Usage.because("this needs Kubernetes, and --no-kubernetes is set"));
+            return Err(FailureKind::Usage.with_message("this needs Kubernetes, and --no-kubernetes is set"));
         }
         let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
         let mut config = loaded.map_err(|error| {
-            Kind::Usage.because(format!(
+            FailureKind::Usage.with_message(format!(
                 "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \
                  Some commands work without it, given --url and --token or --api-key",
                 with_causes(&*error)
@@ -139,7 +139,7 @@ impl Connection {
         }
         let agent = http::HeaderValue::from_static(concat!("kubectl-confman/", env!("CARGO_PKG_VERSION")));
         config.headers.push((http::header::USER_AGENT, agent));
-        let client = Client::try_from(config.clone()).map_err(|error| kubernetes("log in", &error))?;
+        let client = Client::try_from(config.clone()).map_err(|error| kube_failure("log in", &error))?;
         Ok(Self {
             client,
             namespace: options
@@ -165,12 +165,14 @@ impl Connection {
     pub(crate) async fn list<K: Object>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
-        listed.map(|list| list.items).map_err(|error| kubernetes(&what, &error))
+        listed
+            .map(|list| list.items)
+            .map_err(|error| kube_failure(&what, &error))
     }
 
     /// Which Kubernetes namespace to look in instead, as far as the caller may see that.
-    pub(crate) async fn elsewhere(&self) -> String {
-        let names = self.places().await;
+    pub(crate) async fn other_namespaces_hint(&self) -> String {
+        let names = self.namespaces_in_use().await;
         if names.is_empty() {
             return "Choose another Kubernetes namespace with -n".to_owned();
         }
@@ -179,7 +181,7 @@ impl Connection {
     }
 
     /// Kubernetes namespaces that have config namespaces, as far as the caller may see that.
-    pub(crate) async fn places(&self) -> BTreeSet<String> {
+    pub(crate) async fn namespaces_in_use(&self) -> BTreeSet<String> {
         let all = Api::<ConfigNamespace>::all(self.client.clone());
         let found = all.list_metadata(&ListParams::default()).await;
         let objects = found.map(|list| list.items).unwrap_or_default();
@@ -187,17 +189,17 @@ impl Connection {
     }
 
     /// One publish request.
-    pub(crate) async fn request(&self, name: &str) -> Result<PublishRequest, Failure> {
+    pub(crate) async fn get_request(&self, name: &str) -> Result<PublishRequest, Failure> {
         if name.contains('/') {
-            return Err(Kind::Usage.because(format!(
+            return Err(FailureKind::Usage.with_message(format!(
                 "{name} is not a publish request name. Looser governance is read with `{KUBECTL_CONFMAN} review {name}`; its requester \
                  withdraws it by reapplying the previous spec"
             )));
         }
         let found = self.api::<PublishRequest>().get_opt(name).await;
-        let found = found.map_err(|error| kubernetes(&format!("read publish request {name}"), &error))?;
+        let found = found.map_err(|error| kube_failure(&format!("read publish request {name}"), &error))?;
         found.ok_or_else(|| {
-            Kind::NotFound.because(format!(
+            FailureKind::NotFound.with_message(format!(
                 "there is no publish request {name} in namespace {}.\n`{KUBECTL_CONFMAN} review --all` lists those that are open; \
                  -n chooses another namespace",
                 self.namespace
@@ -206,17 +208,17 @@ impl Connection {
     }
 
     /// One config namespace, by the name of its object.
-    pub(crate) async fn config_namespace(&self, name: &str) -> Result<ConfigNamespace, Failure> {
-        self.named(name).await
+    pub(crate) async fn get_config_namespace(&self, name: &str) -> Result<ConfigNamespace, Failure> {
+        self.get(name).await
     }
 
     /// One config namespace or cluster.
-    pub(crate) async fn named<K: Object>(&self, name: &str) -> Result<K, Failure> {
+    pub(crate) async fn get<K: Object>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
         let found = self.api::<K>().get_opt(name).await;
-        let found = found.map_err(|error| kubernetes(&format!("read {kind} {name}"), &error))?;
+        let found = found.map_err(|error| kube_failure(&format!("read {kind} {name}"), &error))?;
         found.ok_or_else(|| {
-            Kind::NotFound.because(format!(
+            FailureKind::NotFound.with_message(format!(
                 "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another namespace",
                 self.namespace
             ))

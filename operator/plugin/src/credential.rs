@@ -14,7 +14,7 @@ use tower::{BoxError, Layer as _, ServiceExt as _};
 use crate::connection::{Connection, Options};
 
 /// The API key or token that was given. It takes precedence over the Kubernetes login.
-pub(crate) fn given(options: &Options) -> Option<Credential> {
+pub(crate) fn explicit(options: &Options) -> Option<Credential> {
     let key = options.api_key.clone().map(Credential::ApiKey);
     key.or_else(|| options.token.clone().map(Credential::Token))
 }
@@ -25,8 +25,8 @@ pub(crate) async fn fallback(connection: &Connection, cluster: &ConfmanCluster) 
     // Acting as somebody else, one does not show one's own token.
     if !identity.issuers.is_empty()
         && connection.config.auth_info.impersonate.is_none()
-        && let Some(token) = own_token(&connection.config).await
-        && is_taken(cluster, &token)
+        && let Some(token) = kubeconfig_token(&connection.config).await
+        && accepts_token(cluster, &token)
     {
         return Some(Credential::Token(token));
     }
@@ -34,14 +34,14 @@ pub(crate) async fn fallback(connection: &Connection, cluster: &ConfmanCluster) 
 }
 
 /// The token that kube would send: from the kubeconfig, a file, or the program that it names.
-async fn own_token(config: &Config) -> Option<String> {
+async fn kubeconfig_token(config: &Config) -> Option<String> {
     let layer = config.auth_layer().ok()??;
-    let shown = tower::service_fn(|request: Request<Body>| {
+    let echo_header = tower::service_fn(|request: Request<Body>| {
         let header = request.headers().get(AUTHORIZATION).cloned();
         std::future::ready(Ok::<Response<Option<HeaderValue>>, BoxError>(Response::new(header)))
     });
-    let answer = layer.layer(shown).oneshot(Request::new(Body::empty())).await;
-    let header = answer.ok()?.into_body()?;
+    let response = layer.layer(echo_header).oneshot(Request::new(Body::empty())).await;
+    let header = response.ok()?.into_body()?;
     header.to_str().ok()?.strip_prefix("Bearer ").map(str::to_owned)
 }
 
@@ -60,7 +60,7 @@ enum Audiences {
 
 /// A token for the API server opens the whole Kubernetes to whoever gets it. So it is sent to nodes only if the cluster names
 /// its issuer and audience: then it is meant for them, too.
-fn is_taken(cluster: &ConfmanCluster, token: &str) -> bool {
+fn accepts_token(cluster: &ConfmanCluster, token: &str) -> bool {
     let claims = token
         .split('.')
         .nth(1)
@@ -96,24 +96,26 @@ mod tests {
     }
 
     #[test]
-    fn a_token_goes_only_where_its_issuer_and_audience_are_named() {
-        let taken = |claims: Value| is_taken(&cluster(), &token(&claims));
-        assert!(taken(json!({"iss": "https://login.example.com", "aud": "kubernetes"})));
-        assert!(taken(
+    fn token_requires_listed_issuer_and_audience() {
+        let accepted = |claims: Value| accepts_token(&cluster(), &token(&claims));
+        assert!(accepted(
+            json!({"iss": "https://login.example.com", "aud": "kubernetes"})
+        ));
+        assert!(accepted(
             json!({"iss": "https://login.example.com", "aud": ["other", "kubernetes"]})
         ));
-        assert!(!taken(json!({"iss": "https://login.example.com", "aud": "other"})));
-        assert!(!taken(
+        assert!(!accepted(json!({"iss": "https://login.example.com", "aud": "other"})));
+        assert!(!accepted(
             json!({"iss": "https://kubernetes.default.svc", "aud": "kubernetes"})
         ));
-        assert!(!is_taken(&cluster(), "opaque"));
+        assert!(!accepts_token(&cluster(), "opaque"));
     }
 
     #[tokio::test]
-    async fn the_token_is_the_one_that_the_api_server_gets() {
+    async fn kubeconfig_token_matches_api_server_token() {
         let mut config = Config::new("https://127.0.0.1:1".parse().expect("a URL"));
-        assert_eq!(own_token(&config).await, None);
+        assert_eq!(kubeconfig_token(&config).await, None);
         config.auth_info.token = Some("a.b.c".to_owned().into());
-        assert_eq!(own_token(&config).await.as_deref(), Some("a.b.c"));
+        assert_eq!(kubeconfig_token(&config).await.as_deref(), Some("a.b.c"));
     }
 }

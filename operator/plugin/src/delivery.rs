@@ -7,58 +7,67 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::request::is_repeated;
-use crate::verdict::{self, Look, changed_nothing};
+use crate::failure::{Failure, FailureKind};
+use crate::outcome::{self, WaitStep, was_already_live};
+use crate::request::is_duplicate;
 
 /// Refuses a request whose delivery nobody would report.
 pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
     let name = &request.spec.namespace_ref.name;
-    let spec = connection.config_namespace(name).await?.spec;
+    let spec = connection.get_config_namespace(name).await?.spec;
     if spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some()) {
         return Ok(());
     }
-    Err(Kind::Usage.because(format!(
+    Err(FailureKind::Usage.with_message(format!(
         "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout or spec.watch, so no workload reports a delivery; nothing \
          was submitted.\nUse --wait to wait until it is published"
     )))
 }
 
 /// Its `Delivered` condition.
-pub(crate) fn condition(status: &PublishRequestStatus) -> Option<&Condition> {
+pub(crate) fn delivered_condition(status: &PublishRequestStatus) -> Option<&Condition> {
     status.conditions.iter().find(|condition| condition.type_ == DELIVERED)
 }
 
 /// Whether the workloads run the request, and otherwise how far it is.
-pub(crate) fn look(object: &PublishRequest) -> Look {
-    let (published, status) = match (verdict::of_request(object), &object.status) {
+pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
+    let (published, status) = match (outcome::final_outcome(object), &object.status) {
         // Values that were live already, as in a retry, may still be rolling out.
         (Some(Ok(published)), Some(status))
-            if condition(status).is_some() || !(changed_nothing(status) || is_repeated(object)) =>
+            if delivered_condition(status).is_some() || !(was_already_live(status) || is_duplicate(object)) =>
         {
             (published, status)
         }
         (Some(ended), _) => return ControlFlow::Break(ended),
-        (None, _) => return ControlFlow::Continue(verdict::standing(object)),
+        (None, _) => return ControlFlow::Continue(outcome::progress_message(object)),
     };
     // The operator writes it together with the state, so none will follow.
-    let Some(delivered) = condition(status) else {
+    let Some(delivered) = delivered_condition(status) else {
         let why = format!("{published}\nNo rollout reports its delivery; see the conditions of its ConfigNamespace");
-        return ControlFlow::Break(Err(Kind::Refused.because(why)));
+        return ControlFlow::Break(Err(FailureKind::Rejected.with_message(why)));
     };
     let (name, reason, message) = (object.name_any(), delivered.reason.as_str(), &delivered.message);
     match reason {
         _ if delivered.status == "True" => ControlFlow::Break(Ok(format!("{published}\n{name}: {message}"))),
         "RolloutFailed" | "RolloutBlocked" | "Undone" | "Replaced" | "NotProjected" | "CrashLooping" => {
-            ControlFlow::Break(Err(Kind::Refused.because(format!("{published}\n{reason}: {message}"))))
+            ControlFlow::Break(Err(
+                FailureKind::Rejected.with_message(format!("{published}\n{reason}: {message}"))
+            ))
         }
         _ if status.delivery.is_empty() => ControlFlow::Continue(format!("{reason}: {message}")),
-        _ => ControlFlow::Continue(status.delivery.iter().map(workload).collect::<Vec<_>>().join("; ")),
+        _ => ControlFlow::Continue(
+            status
+                .delivery
+                .iter()
+                .map(format_workload)
+                .collect::<Vec<_>>()
+                .join("; "),
+        ),
     }
 }
 
 /// `canary: web 1/2 RollingOut`.
-fn workload(delivery: &Delivery) -> String {
+fn format_workload(delivery: &Delivery) -> String {
     let Delivery {
         stage,
         name,
@@ -84,7 +93,7 @@ mod tests {
     use super::*;
     use crate::request::example;
 
-    fn published(conditions: &[(&str, &str, &str)]) -> Look {
+    fn outcome_with_conditions(conditions: &[(&str, &str, &str)]) -> WaitStep {
         let condition = |(type_, status, reason): &(&str, &str, &str)| {
             json!({"type": type_, "status": status, "reason": reason, "message": "details",
                 "lastTransitionTime": "2026-01-02T03:04:05Z"})
@@ -96,24 +105,28 @@ mod tests {
             {"stage": "rest", "kind": "Deployment", "name": "web", "state": "Waiting", "updated": 0, "desired": 9}]);
         let status =
             json!({"state": "Published", "publishedVersion": 2, "conditions": conditions, "delivery": delivery});
-        look(&example(&status).0)
+        delivery_outcome(&example(&status).0)
     }
 
     #[test]
-    fn it_waits_for_every_workload_and_fails_with_the_rollout() {
+    fn delivery_waits_for_workloads_and_fails_with_rollout() {
         let progress = "canary: web-canary 1/2 RollingOut (pod web-1 is Pending); rest: web Waiting";
         assert_eq!(
-            published(&[(DELIVERED, "False", "RollingOut")]),
+            outcome_with_conditions(&[(DELIVERED, "False", "RollingOut")]),
             ControlFlow::Continue(progress.to_owned())
         );
         assert!(
-            matches!(published(&[]), ControlFlow::Break(Err(_))),
+            matches!(outcome_with_conditions(&[]), ControlFlow::Break(Err(_))),
             "the rollout was removed"
         );
         for done in [(DELIVERED, "True", "Delivered"), ("Ready", "True", "AlreadyPublished")] {
-            assert!(matches!(published(&[done]), ControlFlow::Break(Ok(_))), "{done:?}");
+            assert!(
+                matches!(outcome_with_conditions(&[done]), ControlFlow::Break(Ok(_))),
+                "{done:?}"
+            );
         }
-        let retry = |reason| published(&[("Ready", "True", "AlreadyPublished"), (DELIVERED, "False", reason)]);
+        let retry =
+            |reason| outcome_with_conditions(&[("Ready", "True", "AlreadyPublished"), (DELIVERED, "False", reason)]);
         assert!(
             retry("RollingOut").is_continue(),
             "the values are live, but not delivered"
@@ -127,12 +140,13 @@ mod tests {
             (DELIVERED, "False", "RolloutBlocked"),
             ("Stalled", "True", "Undone"),
         ] {
-            let is_told = |failure: Failure| failure.kind == Kind::Refused && failure.message.ends_with("details");
+            let is_reported =
+                |failure: Failure| failure.kind == FailureKind::Rejected && failure.message.ends_with("details");
             assert!(
-                published(&[failed])
+                outcome_with_conditions(&[failed])
                     .break_value()
                     .and_then(Result::err)
-                    .is_some_and(is_told),
+                    .is_some_and(is_reported),
                 "{failed:?}"
             );
         }

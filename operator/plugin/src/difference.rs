@@ -15,49 +15,49 @@ use kube::ResourceExt as _;
 use serde_json::value::RawValue;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::{Nodes, value_of};
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::{NodeConnection, parse_value};
 use crate::request::{
-    Checked, approvals, asked, check, diff_lines, effective_text, held, is_final, labelled, operations, outdated,
-    requester, state, subject, undone, who_can_approve,
+    DigestCheck, approvers_clause, colorize_diff, effective_text, format_approvals, format_fields, format_operations,
+    format_target, hold_reason, is_final, outdated_message, request_age, requester, state, undo_summary, verify_digest,
 };
 use crate::table::WAITING;
-use crate::text::plain;
+use crate::text::sanitize;
 use crate::warnings;
 
 /// A change as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Difference {
+pub(crate) struct RequestDiff {
     /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
     pub(crate) text: String,
     /// A line for each key whose old or new value is inherited.
     pub(crate) effective: Vec<String>,
     /// Why there is more than that.
-    pub(crate) missing: Option<String>,
+    pub(crate) truncation_reason: Option<String>,
 }
 
-impl Difference {
+impl RequestDiff {
     /// All of it, if it can be had.
-    pub(crate) async fn of(connection: &Connection, object: &PublishRequest) -> Self {
-        let shown = Self::in_status(object);
+    pub(crate) async fn load(connection: &Connection, object: &PublishRequest) -> Self {
+        let shown = Self::from_status(object);
         if is_final(object) || !(changes::is_truncated(&shown.text) || inheritance::is_truncated(&shown.effective)) {
             return shown;
         }
-        match whole(connection, object).await {
+        match full_diff(connection, object).await {
             Ok(whole) => whole,
             Err(failure) => Self {
-                missing: Some(failure.message),
+                truncation_reason: Some(failure.message),
                 ..shown
             },
         }
     }
 
     /// As the status says it; before it says anything, what is asked for.
-    pub(crate) fn in_status(object: &PublishRequest) -> Self {
+    pub(crate) fn from_status(object: &PublishRequest) -> Self {
         let diff = object.status.as_ref().and_then(|status| status.diff.clone());
-        let asked_for = || {
+        let requested = || {
             let spec = translate::request_spec(&object.spec).ok()?;
-            let of_key = |change: KeyChange| {
+            let key_diff = |change: KeyChange| {
                 let heading = if spec.is_set() {
                     format!(" /{}\n", change.key)
                 } else {
@@ -65,12 +65,12 @@ impl Difference {
                 };
                 heading + &changes::render_between(None, change.value.as_ref())
             };
-            Some(spec.changes().map(of_key).collect::<String>())
+            Some(spec.changes().map(key_diff).collect::<String>())
         };
         Self {
-            text: diff.or_else(asked_for).unwrap_or_default(),
-            effective: effective_in_status(object).to_vec(),
-            missing: None,
+            text: diff.or_else(requested).unwrap_or_default(),
+            effective: status_effective_lines(object).to_vec(),
+            truncation_reason: None,
         }
     }
 
@@ -85,9 +85,9 @@ impl Difference {
 
     /// In colours: what goes is red, what comes is green.
     pub(crate) fn render(&self) -> String {
-        let missing = self.missing.as_ref();
-        let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", plain(why)));
-        diff_lines(&self.text) + &effective_text(&self.effective) + &missing.unwrap_or_default()
+        let missing = self.truncation_reason.as_ref();
+        let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", sanitize(why)));
+        colorize_diff(&self.text) + &effective_text(&self.effective) + &missing.unwrap_or_default()
     }
 }
 
@@ -97,86 +97,91 @@ pub(crate) fn undo_text(text: &str) -> String {
 }
 
 /// `status.effective`.
-pub(crate) fn effective_in_status(object: &PublishRequest) -> &[String] {
+pub(crate) fn status_effective_lines(object: &PublishRequest) -> &[String] {
     object.status.as_ref().map_or(&[], |status| &status.effective)
 }
 
-async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Difference, Failure> {
-    let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
-    let checked = check(object, &namespace)?;
-    let spec = translate::request_spec(&object.spec).map_err(|error| Kind::Alarm.because(error.to_string()))?;
-    if spec.is_set() || !effective_in_status(object).is_empty() {
-        return whole_from_nodes(connection, object, &namespace).await;
+async fn full_diff(connection: &Connection, object: &PublishRequest) -> Result<RequestDiff, Failure> {
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    let checked = verify_digest(object, &namespace)?;
+    let spec = translate::request_spec(&object.spec)
+        .map_err(|error| FailureKind::Integrity.with_message(error.to_string()))?;
+    if spec.is_set() || !status_effective_lines(object).is_empty() {
+        return full_diff_from_nodes(connection, object, &namespace).await;
     }
-    let (Checked::Content(base), None) = (checked, spec.draft) else {
-        return Err(Kind::Refused.because("the value is in the cluster and not in the request"));
+    let (DigestCheck::SingleKey(base), None) = (checked, spec.draft) else {
+        return Err(FailureKind::Rejected.with_message("the value is in the cluster and not in the request"));
     };
     let before = match base {
         0 => None,
-        version => Some(published(connection, &namespace, &spec.key, version).await?),
+        version => Some(fetch_version(connection, &namespace, &spec.key, version).await?),
     };
-    Ok(Difference {
+    Ok(RequestDiff {
         text: changes::render_between(before.as_ref(), spec.value.as_ref()),
         effective: Vec::new(),
-        missing: None,
+        truncation_reason: None,
     })
 }
 
 /// The request as the nodes have it.
-async fn on_nodes(
+async fn fetch_request(
     connection: &Connection,
     object: &PublishRequest,
     namespace: &ConfigNamespace,
 ) -> Result<Option<PublishRequestView>, Failure> {
-    let id =
-        RequestId::parse(&object.uid().unwrap_or_default()).map_err(|error| Kind::Fault.because(error.to_string()))?;
-    let nodes = Nodes::of(connection, Some(&namespace.spec.cluster_ref)).await?;
+    let id = RequestId::parse(&object.uid().unwrap_or_default())
+        .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
+    let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let found = nodes.client.publish_request(&id).await;
-    found.map_err(|error| nodes.failure("read the request", &error))
+    found.map_err(|error| nodes.to_failure("read the request", &error))
 }
 
 /// The diff of a change set or against an inherited value, which only the nodes can make.
-async fn whole_from_nodes(
+async fn full_diff_from_nodes(
     connection: &Connection,
     object: &PublishRequest,
     namespace: &ConfigNamespace,
-) -> Result<Difference, Failure> {
-    let found = on_nodes(connection, object, namespace).await?;
-    let said = object.status.as_ref().and_then(|status| status.digest.clone());
-    let found = found.filter(|found| Some(found.digest.to_string()) == said);
+) -> Result<RequestDiff, Failure> {
+    let found = fetch_request(connection, object, namespace).await?;
+    let claimed_digest = object.status.as_ref().and_then(|status| status.digest.clone());
+    let found = found.filter(|found| Some(found.digest.to_string()) == claimed_digest);
     let effective = found.as_ref().map(inheritance::effective_lines).unwrap_or_default();
     match found.and_then(|found| found.review?.diff) {
-        Some(diff) if !diff.truncated => Ok(Difference {
+        Some(diff) if !diff.truncated => Ok(RequestDiff {
             text: changes::render_full(&diff),
             effective,
-            missing: None,
+            truncation_reason: None,
         }),
         Some(_) if object.spec.keys().count() == 1 => {
-            Err(Kind::Refused.because("the value changes in too many places"))
+            Err(FailureKind::Rejected.with_message("the value changes in too many places"))
         }
-        Some(_) => {
-            Err(Kind::Refused.because("one of its values changes in too many places; submit that key on its own"))
+        Some(_) => Err(FailureKind::Rejected
+            .with_message("one of its values changes in too many places; submit that key on its own")),
+        None => {
+            Err(FailureKind::NotFound
+                .with_message("the nodes do not show it: it is outdated, or you hold no role there"))
         }
-        None => Err(Kind::NotFound.because("the nodes do not show it: it is outdated, or you hold no role there")),
     }
 }
 
 /// An earlier version of a key, which the nodes have.
-async fn published(
+async fn fetch_version(
     connection: &Connection,
     namespace: &ConfigNamespace,
     key: &ConfigKey,
     version: u64,
 ) -> Result<ConfigValue, Failure> {
-    let unreadable = |error: &dyn std::error::Error| Kind::Fault.because(format!("the value cannot be read: {error}"));
+    let unreadable =
+        |error: &dyn std::error::Error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}"));
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;
-    let nodes = Nodes::of(connection, Some(&namespace.spec.cluster_ref)).await?;
+    let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let what = format!("read version {version} of {}", path.join(key));
     let found = nodes.client.value_of_version(&path, key, version).await;
-    let found = found.map_err(|error| nodes.failure(&what, &error))?;
-    let found = found
-        .ok_or_else(|| Kind::NotFound.because(format!("cannot {what}: it has no value, or you hold no role there")))?;
-    value_of(found.value.get(), found.value_type)
+    let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
+    let found = found.ok_or_else(|| {
+        FailureKind::NotFound.with_message(format!("cannot {what}: it has no value, or you hold no role there"))
+    })?;
+    parse_value(found.value.get(), found.value_type)
 }
 
 /// The namespaces below that inherit a change; empty if there are none.
@@ -188,7 +193,7 @@ pub(crate) fn impact_text(impact: &ImpactView) -> String {
 
 /// The line that names the namespaces that inherit an open request. Empty if there are none or the nodes cannot be asked: a review
 /// needs only Kubernetes.
-pub(crate) async fn also_changes(
+pub(crate) async fn impact_line(
     connection: &Connection,
     object: &PublishRequest,
     namespace: &ConfigNamespace,
@@ -196,18 +201,21 @@ pub(crate) async fn also_changes(
     if is_final(object) {
         return String::new();
     }
-    let found = Box::pin(on_nodes(connection, object, namespace)).await.ok().flatten();
+    let found = Box::pin(fetch_request(connection, object, namespace))
+        .await
+        .ok()
+        .flatten();
     let impact = found.and_then(|found| found.review?.impact);
-    labelled([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
+    format_fields([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
 }
 
 /// Everything that a reviewer should read, the change last.
-pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Difference, now: Timestamp) -> String {
+pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &RequestDiff, now: Timestamp) -> String {
     let spec = &object.spec;
     let status = object.status.clone().unwrap_or_default();
-    let asked_for = match spec.to_version {
+    let operation = match spec.to_version {
         Some(version) => format!("{} to version {version}", spec.operation),
-        None => operations(spec),
+        None => format_operations(spec),
     };
     let value = translate::request_spec(spec)
         .ok()
@@ -217,32 +225,32 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Differe
     let terms = translate::terms::effective(object)
         .ok()
         .and_then(translate::terms::describe);
-    let undo = undone(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?)));
-    let text = labelled([
+    let undo = undo_summary(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?)));
+    let text = format_fields([
         ("Request", object.name_any()),
-        ("Key", subject(path, spec)),
-        ("Operation", asked_for),
+        ("Key", format_target(path, spec)),
+        ("Operation", operation),
         ("Type", value_type.unwrap_or_default()),
         ("State", state(object).to_owned()),
-        ("Waiting", held(&status).unwrap_or_default().to_owned()),
+        ("Waiting", hold_reason(&status).unwrap_or_default().to_owned()),
         ("Undo", undo.unwrap_or_default()),
-        ("Outdated", outdated(&status).unwrap_or_default().to_owned()),
+        ("Outdated", outdated_message(&status).unwrap_or_default().to_owned()),
         (
             "Requested by",
-            format!("{}, {} ago", requester(object), asked(object, now)),
+            format!("{}, {} ago", requester(object), request_age(object, now)),
         ),
         ("On behalf of", spec.on_behalf_of.join(", ")),
         ("Reason", spec.reason.clone().unwrap_or_default()),
         ("Terms", terms.unwrap_or_default()),
-        ("Approvals", approvals(&status) + &who_can_approve(&status)),
+        ("Approvals", format_approvals(&status) + &approvers_clause(&status)),
         ("Digest", status.digest.clone().unwrap_or_default()),
     ]);
     // After the diff, which may be long: here they are next to the question.
-    text + "\n" + &difference.render() + &warnings::text(&warnings::of_object(object))
+    text + "\n" + &difference.render() + &warnings::render(&warnings::from_object(object))
 }
 
 /// One block for each place that changed, with what was there and what is.
-pub(crate) fn unified(diff: &DiffView) -> String {
+pub(crate) fn format_unified(diff: &DiffView) -> String {
     let mut text = String::new();
     for entry in &diff.entries {
         let DiffEntryView {
@@ -258,8 +266,8 @@ pub(crate) fn unified(diff: &DiffView) -> String {
             let _ = writeln!(text, "@ {pointer}");
         }
         let (before, after) = (
-            side(before.as_deref(), *before_binary),
-            side(after.as_deref(), *after_binary),
+            format_side(before.as_deref(), *before_binary),
+            format_side(after.as_deref(), *after_binary),
         );
         for (sign, side) in [('-', &before), ('+', &after)] {
             if let Some(side) = side {
@@ -279,7 +287,7 @@ pub(crate) fn unified(diff: &DiffView) -> String {
     text
 }
 
-fn side(json: Option<&RawValue>, binary: Option<BinaryView>) -> Option<String> {
+fn format_side(json: Option<&RawValue>, binary: Option<BinaryView>) -> Option<String> {
     let bytes = || binary.map(|binary| format!("{} bytes, {}", binary.size, binary.digest));
     json.map(|json| json.get().to_owned()).or_else(bytes)
 }
@@ -292,7 +300,7 @@ mod tests {
     use crate::request::{example, table};
 
     #[test]
-    fn a_reviewer_reads_everything_and_nothing_else() {
+    fn review_shows_all_fields_and_escapes_control_characters() {
         let (request, namespace) = example(
             &json!({"state": "PendingReview", "digest": "sha256:ab", "requiredApprovals": 2,
             "countedApprovals": 1, "eligibleApprovers": ["user:bob", "group:leads"], "diff": "-10\n+1000\n",
@@ -300,19 +308,19 @@ mod tests {
                 "lastTransitionTime": "2026-01-02T03:04:05Z"}]}),
         );
         let now = "2026-01-02T03:09:05Z".parse().expect("a time");
-        let text = describe(&request, &namespace.spec.path, &Difference::in_status(&request), now)
+        let text = describe(&request, &namespace.spec.path, &RequestDiff::from_status(&request), now)
             + "\n"
             + &table(&[request], now);
         insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
     }
 
     #[test]
-    fn each_change_has_its_place_and_both_sides() {
+    fn unified_diff_shows_pointer_and_both_sides() {
         let diff = json!({"truncated": true, "masked": false, "entries": [
             {"op": "replace", "path": "/limit", "before": 1, "value": null},
             {"op": "add", "path": "/note", "value": "two\nlines"},
             {"op": "replace", "path": "/password"}]});
         let diff: DiffView = serde_json::from_str(&diff.to_string()).expect("a diff");
-        insta::assert_snapshot!(unified(&diff));
+        insta::assert_snapshot!(format_unified(&diff));
     }
 }

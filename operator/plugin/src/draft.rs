@@ -8,43 +8,53 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::output::tell;
-use crate::place::Place;
-use crate::value::{Change, declared};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
+use crate::output::print_notice;
+use crate::value::{ChangeArgs, object_and_key};
 
 /// Writes the draft, and returns the request for it.
-pub(crate) async fn request(connection: &Connection, change: &Change) -> Result<PublishRequest, Failure> {
-    let place = Place::find(connection, &change.key).await?;
-    let (object, key) = declared(&place)?;
+pub(crate) async fn request(connection: &Connection, change: &ChangeArgs) -> Result<PublishRequest, Failure> {
+    let location = ConfigLocation::find(connection, &change.key).await?;
+    let (object, key) = object_and_key(&location)?;
     let value = change
-        .value(false)?
-        .ok_or_else(|| Kind::Usage.because("a deletion has no draft"))?;
-    let nodes = Nodes::at(connection, &place).await?;
-    let draft = json!({"digest": write(&nodes, &place, &value).await?});
+        .read_value(false)?
+        .ok_or_else(|| FailureKind::Usage.with_message("a deletion has no draft"))?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let draft = json!({"digest": write(&nodes, &location, &value).await?});
     change
         .about
-        .request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
+        .build_request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
 }
 
 /// Writes the draft of a key, and returns its digest.
-pub(crate) async fn write(nodes: &Nodes, place: &Place, value: &ConfigValue) -> Result<Digest, Failure> {
-    tell_of_others(nodes, place).await?;
+pub(crate) async fn write(
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    value: &ConfigValue,
+) -> Result<Digest, Failure> {
+    warn_about_contributors(nodes, location).await?;
     let written = nodes
         .client
-        .write_draft(&place.namespace, place.key()?, new_value(value)?, Precondition::Any)
+        .write_draft(
+            &location.namespace,
+            location.key()?,
+            new_value(value)?,
+            Precondition::Any,
+        )
         .await;
-    let written = written.map_err(|error| nodes.failure(&format!("write a draft of {}", place.path()), &error))?;
+    let written =
+        written.map_err(|error| nodes.to_failure(&format!("write a draft of {}", location.path()), &error))?;
     Ok(written.digest)
 }
 
 /// Whoever has written to a draft has a hand in what it becomes, also where all of it is replaced.
-async fn tell_of_others(nodes: &Nodes, place: &Place) -> Result<(), Failure> {
-    let failed = |error| nodes.failure(&format!("read the draft of {}", place.path()), &error);
+async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+    let failed = |error| nodes.to_failure(&format!("read the draft of {}", location.path()), &error);
     let Some(draft) = nodes
         .client
-        .draft(&place.namespace, place.key()?)
+        .draft(&location.namespace, location.key()?)
         .await
         .map_err(failed)?
     else {
@@ -54,9 +64,9 @@ async fn tell_of_others(nodes: &Nodes, place: &Place) -> Result<(), Failure> {
     let others = draft.contributors.iter().filter(|who| **who != me);
     let others: Vec<_> = others.map(ToString::to_string).collect();
     if !others.is_empty() {
-        tell(&format!(
+        print_notice(&format!(
             "a draft of {} by {} is replaced; whoever wrote to it cannot approve this one",
-            place.path(),
+            location.path(),
             others.join(", ")
         ));
     }
@@ -70,7 +80,7 @@ fn new_value(value: &ConfigValue) -> Result<NewValue, Failure> {
         ValueType::SecretRef => NewValue::SecretRef(text()),
         ValueType::Binary => NewValue::Binary(value.canonical_bytes().to_vec()),
         ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
-            let unwritable = |error| Kind::Usage.because(format!("the value cannot be written: {error}"));
+            let unwritable = |error| FailureKind::Usage.with_message(format!("the value cannot be written: {error}"));
             NewValue::Json(RawValue::from_string(value.to_json_text()).map_err(unwritable)?)
         }
     })
@@ -81,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_draft_has_the_value_that_the_object_would_have() {
+    fn draft_keeps_value_type_and_content() {
         let written = |value: Result<ConfigValue, _>| match new_value(&value.expect("a value")).expect("a value") {
             NewValue::Json(json) => format!("json {json}"),
             NewValue::Text(text) => format!("text {text}"),

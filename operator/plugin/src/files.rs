@@ -14,13 +14,13 @@ use kube::Api;
 use strum::VariantNames;
 
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind, kubernetes};
-use crate::output::tell;
-use crate::text::plain;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::output::print_notice;
+use crate::text::sanitize;
 
-const READING: &str = "Reading files";
+const READING_HEADING: &str = "Reading files";
 /// Directories are not followed deeper than this, which also ends a loop of links.
-const DEEPEST_DIRECTORY: usize = 16;
+const MAX_DIRECTORY_DEPTH: usize = 16;
 
 /// What is read, and how.
 #[derive(Clone, Debug, clap::Args)]
@@ -32,45 +32,45 @@ pub(crate) struct Files {
     #[arg(long, value_name = "NAME")]
     from_configmap: Option<String>,
     /// The format, if the file name does not tell it; raw keeps the whole file as one key.
-    #[arg(long, value_parser = choice::<Format>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Format>(), help_heading = READING_HEADING)]
     format: Option<Format>,
     /// Make the whole file the value of this key.
-    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = READING)]
+    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = READING_HEADING)]
     as_key: Option<ConfigKey>,
     /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __
-    #[arg(long, value_name = "SEPARATOR", value_parser = options::separator, help_heading = READING)]
+    #[arg(long, value_name = "SEPARATOR", value_parser = options::separator, help_heading = READING_HEADING)]
     flatten: Option<String>,
     /// Keep arrays whole (default), or flatten them as `routes[0].id` or as `Routes:0:Id`.
-    #[arg(long, value_parser = choice::<Arrays>(), requires = "flatten", help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Arrays>(), requires = "flatten", help_heading = READING_HEADING)]
     arrays: Option<Arrays>,
     /// The documents to read, from 1. Later ones override earlier ones.
-    #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = READING)]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = READING_HEADING)]
     document: Vec<NonZeroUsize>,
     /// The Consul folder to read. Default: the one that holds all keys.
-    #[arg(long, value_name = "FOLDER", help_heading = READING)]
+    #[arg(long, value_name = "FOLDER", help_heading = READING_HEADING)]
     prefix: Option<String>,
     /// The encoding of a file without a byte-order mark.
-    #[arg(long, help_heading = READING)]
+    #[arg(long, help_heading = READING_HEADING)]
     charset: Option<String>,
     /// Which value of a repeated name counts.
-    #[arg(long, value_parser = choice::<Duplicates>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Duplicates>(), help_heading = READING_HEADING)]
     duplicates: Option<Duplicates>,
     /// What 1.10, 1.0 and 0755 are.
-    #[arg(long, value_parser = choice::<Numbers>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Numbers>(), help_heading = READING_HEADING)]
     numbers: Option<Numbers>,
     /// What yes, no, on and off are in YAML.
-    #[arg(long, value_parser = choice::<Booleans>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Booleans>(), help_heading = READING_HEADING)]
     booleans: Option<Booleans>,
     /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
-    #[arg(long, value_parser = choice::<Quotes>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Quotes>(), help_heading = READING_HEADING)]
     quotes: Option<Quotes>,
     /// Import values that look like credentials, or leave their keys out.
-    #[arg(long, value_parser = choice::<Credentials>(), help_heading = READING)]
+    #[arg(long, value_parser = enum_parser::<Credentials>(), help_heading = READING_HEADING)]
     credentials: Option<Credentials>,
 }
 
 /// Parses one of the names of an enum, which the help lists.
-pub(crate) fn choice<T>() -> impl TypedValueParser<Value = T>
+pub(crate) fn enum_parser<T>() -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err = strum::ParseError> + VariantNames + Clone + Send + Sync + 'static,
 {
@@ -86,7 +86,7 @@ struct File {
 
 impl Files {
     /// Whether a source is named.
-    pub(crate) fn are_given(&self) -> bool {
+    pub(crate) fn has_source(&self) -> bool {
         !self.from_file.is_empty() || self.from_configmap.is_some()
     }
 
@@ -97,14 +97,14 @@ impl Files {
             if path.is_dir() {
                 self.add_directory(path, &[], &mut files)?;
             } else {
-                files.push(file(path, None)?);
+                files.push(load_file(path, None)?);
             }
         }
         if let Some(name) = &self.from_configmap {
-            files.extend(config_map(&Connection::open(options)?, name).await?);
+            files.extend(load_config_map(&Connection::open(options)?, name).await?);
         }
         if files.is_empty() {
-            tell("warning: there are no files to import");
+            print_notice("warning: there are no files to import");
         }
         let sources = files.iter().map(|file| Source {
             name: &file.name,
@@ -113,10 +113,10 @@ impl Files {
         });
         let imported = import(&sources.collect::<Vec<_>>(), &self.options());
         for message in &imported.messages {
-            tell(&plain(&describe(message)));
+            print_notice(&sanitize(&format_message(message)));
         }
         if imported.has_errors() {
-            return Err(Kind::Usage.because("nothing was imported"));
+            return Err(FailureKind::Usage.with_message("nothing was imported"));
         }
         Ok(imported)
     }
@@ -141,15 +141,15 @@ impl Files {
     /// Adds the files of `directory`, which is at `parents` below the one that was named.
     fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<File>) -> Result<(), Failure> {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let mut entries = entries.map_err(|error| unreadable(directory, &error))?;
+        let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
         // The kubelet keeps a mounted ConfigMap below ..data, and links each key to it, also one that starts with a dot.
         let is_volume = directory.join("..data").is_dir();
         for entry in entries {
             let path = entry.path();
-            let skip = |why: &str| tell(&plain(&format!("warning: {}: skipped: {why}", path.display())));
+            let skip = |why: &str| print_notice(&sanitize(&format!("warning: {}: skipped: {why}", path.display())));
             let Ok(name) = entry.file_name().into_string() else {
-                return Err(unreadable(&path, &"its name is not UTF-8"));
+                return Err(read_error(&path, &"its name is not UTF-8"));
             };
             if is_volume && name.starts_with("..") {
                 continue;
@@ -159,7 +159,7 @@ impl Files {
             if is_hidden {
                 skip("it is hidden; name it with another --from-file to import it");
             } else if path.is_file() {
-                files.push(file(
+                files.push(load_file(
                     &path,
                     Some(names.join(self.flatten.as_deref().unwrap_or_default())),
                 )?);
@@ -167,16 +167,16 @@ impl Files {
                 skip("it is not a regular file");
             } else if self.flatten.is_none() {
                 skip("it is a directory; --flatten SEPARATOR imports its files");
-            } else if names.len() < DEEPEST_DIRECTORY {
+            } else if names.len() < MAX_DIRECTORY_DEPTH {
                 self.add_directory(&path, &names, files)?;
             } else {
-                return Err(unreadable(
+                return Err(read_error(
                     &path,
-                    &format!("it is {DEEPEST_DIRECTORY} directories deep"),
+                    &format!("it is {MAX_DIRECTORY_DEPTH} directories deep"),
                 ));
             }
             if files.len() > limits::KEYS {
-                return Err(unreadable(
+                return Err(read_error(
                     directory,
                     &format!("it has more than {} files", limits::KEYS),
                 ));
@@ -186,11 +186,11 @@ impl Files {
     }
 }
 
-fn unreadable(path: &Path, why: &dyn std::fmt::Display) -> Failure {
-    Kind::Usage.because(format!("cannot read {}: {why}", path.display()))
+fn read_error(path: &Path, why: &dyn std::fmt::Display) -> Failure {
+    FailureKind::Usage.with_message(format!("cannot read {}: {why}", path.display()))
 }
 
-fn file(path: &Path, key: Option<String>) -> Result<File, Failure> {
+fn load_file(path: &Path, key: Option<String>) -> Result<File, Failure> {
     // One byte more than the limit is enough to be refused.
     let bytes = read(path, limits::FILE_BYTES as u64 + 1)?;
     let name = path.display().to_string();
@@ -198,21 +198,21 @@ fn file(path: &Path, key: Option<String>) -> Result<File, Failure> {
 }
 
 /// The first `most` bytes of a file; `-` is standard input.
-pub(crate) fn read(file: &Path, most: u64) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = if file == Path::new("-") {
-        std::io::stdin().lock().take(most).read_to_end(&mut bytes)
+        std::io::stdin().lock().take(max_bytes).read_to_end(&mut bytes)
     } else {
-        std::fs::File::open(file).and_then(|file| file.take(most).read_to_end(&mut bytes))
+        std::fs::File::open(file).and_then(|file| file.take(max_bytes).read_to_end(&mut bytes))
     };
-    read.map_err(|error| unreadable(file, &error))?;
+    read.map_err(|error| read_error(file, &error))?;
     Ok(bytes)
 }
 
-async fn config_map(connection: &Connection, name: &str) -> Result<Vec<File>, Failure> {
+async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<File>, Failure> {
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
-    let found = api.get(name).await.map_err(|error| kubernetes(&what, &error))?;
+    let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
     let texts = found
         .data
         .into_iter()
@@ -232,15 +232,15 @@ async fn config_map(connection: &Connection, name: &str) -> Result<Vec<File>, Fa
 }
 
 /// `warning: FILE:LINE: KEY: text`, and below it each flag that settles it.
-fn describe(message: &Message) -> String {
+fn format_message(message: &Message) -> String {
     let file = if message.file == "-" { "(stdin)" } else { &message.file };
-    let place = message
+    let location = message
         .line
         .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
     let severity = message.severity.to_string();
     let parts = [
         &severity,
-        &place,
+        &location,
         message.key.as_deref().unwrap_or_default(),
         &message.text,
     ];

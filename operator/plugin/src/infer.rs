@@ -3,12 +3,12 @@
 use confman_api::value::{ConfigValue, ValueError};
 use confman_formats::{Format, JsonError, Message, Severity, check_syntax, decode, guess_charset, json_value};
 
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 
 /// What a value is, where it is said outright.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 #[group(id = "said", multiple = false)]
-pub(crate) struct Said {
+pub(crate) struct ValueTypeFlags {
     /// Treat the value as a string.
     #[arg(long)]
     text: bool,
@@ -22,7 +22,7 @@ pub(crate) struct Said {
 
 /// A value on its way from bytes, and the warnings about it.
 pub(crate) struct Inference<'a> {
-    pub(crate) said: Said,
+    pub(crate) flags: ValueTypeFlags,
     /// The file that the bytes are from.
     pub(crate) file: Option<&'a str>,
     pub(crate) warnings: Vec<String>,
@@ -30,56 +30,57 @@ pub(crate) struct Inference<'a> {
 
 impl Inference<'_> {
     /// JSON if `bytes` are JSON, otherwise text or binary.
-    pub(crate) fn value(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
-        let Said { text, json, secret_ref } = self.said;
-        let is_said = text || json || secret_ref;
+    pub(crate) fn infer(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
+        let ValueTypeFlags { text, json, secret_ref } = self.flags;
+        let is_explicit = text || json || secret_ref;
         if bytes.is_empty() && self.file.is_some() {
             self.warn(None, "the file is empty");
         }
         match (std::str::from_utf8(bytes), guess_charset(bytes)) {
-            (Ok(utf8), _) if text => checked(ConfigValue::from_text(utf8)),
-            (Ok(utf8), None) => self.of_text(utf8),
-            (_, Some(charset)) if is_said => {
+            (Ok(utf8), _) if text => or_usage_error(ConfigValue::from_text(utf8)),
+            (Ok(utf8), None) => self.parse_text(utf8),
+            (_, Some(charset)) if is_explicit => {
                 self.warn(None, &format!("converted from {charset} to UTF-8"));
-                let decoded = decode(bytes, Some(charset)).map_err(|error| Kind::Usage.because(error.to_string()))?;
-                self.of_text(&decoded.text)
+                let decoded =
+                    decode(bytes, Some(charset)).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
+                self.parse_text(&decoded.text)
             }
-            (Err(_), None) if is_said => Err(Kind::Usage
-                .because("the value is binary: it is not valid UTF-8; leave out --text, --json and --secret-ref")),
+            (Err(_), None) if is_explicit => Err(FailureKind::Usage
+                .with_message("the value is binary: it is not valid UTF-8; leave out --text, --json and --secret-ref")),
             (_, charset) => {
                 if let Some(charset) = charset {
                     let kept = "it is kept as binary, which reviewers cannot read. --text or --json converts it";
                     self.warn(None, &format!("this seems to be {charset} text; {kept}"));
                 }
-                checked(ConfigValue::from_bytes(bytes.to_vec()))
+                or_usage_error(ConfigValue::from_bytes(bytes.to_vec()))
             }
         }
     }
 
     pub(crate) fn warn(&mut self, line: Option<usize>, text: &str) {
-        let place = match (self.file, line) {
+        let location = match (self.file, line) {
             (Some(file), Some(line)) => format!("{file}:{line}: "),
             (Some(file), None) => format!("{file}: "),
             (None, _) => String::new(),
         };
-        self.warnings.push(format!("warning: {place}{text}"));
+        self.warnings.push(format!("warning: {location}{text}"));
     }
 
-    fn of_text(&mut self, whole: &str) -> Result<ConfigValue, Failure> {
+    fn parse_text(&mut self, whole: &str) -> Result<ConfigValue, Failure> {
         let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
-        if self.said.text {
-            return checked(ConfigValue::from_text(text));
+        if self.flags.text {
+            return or_usage_error(ConfigValue::from_text(text));
         }
-        if self.said.secret_ref {
+        if self.flags.secret_ref {
             // Files end with a new line, and no address does.
-            return checked(ConfigValue::from_reference(text.trim_end()));
+            return or_usage_error(ConfigValue::from_reference(text.trim_end()));
         }
         let format = self.file.and_then(Format::from_file_name);
-        let is_json = self.said.json || (format == Some(Format::Json) && !text.trim().is_empty());
-        let is_meant = is_json || (format.is_none() && is_meant_as_json(text));
+        let is_json = self.flags.json || (format == Some(Format::Json) && !text.trim().is_empty());
+        let is_json_intended = is_json || (format.is_none() && looks_like_json(text));
         let is_strict = serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
-        if is_meant || is_strict {
-            return self.of_json(text, is_json);
+        if is_json_intended || is_strict {
+            return self.parse_json(text, is_json);
         }
         if let Some(Err(error)) = self
             .file
@@ -89,16 +90,16 @@ impl Inference<'_> {
             self.warn(Some(error.line), &format!("the file does not parse: {}", error.message));
         }
         // Other files, such as CSV for Excel, may need their byte-order mark.
-        checked(ConfigValue::from_text(if format.is_some() { text } else { whole }))
+        or_usage_error(ConfigValue::from_text(if format.is_some() { text } else { whole }))
     }
 
-    fn of_json(&mut self, text: &str, is_json: bool) -> Result<ConfigValue, Failure> {
+    fn parse_json(&mut self, text: &str, is_json: bool) -> Result<ConfigValue, Failure> {
         let (value, messages) = json_value(text).map_err(|error| {
-            Kind::Usage.because(match error {
+            FailureKind::Usage.with_message(match error {
                 JsonError::Lossy(why) => {
                     format!("the value would not stay as it is: {why}. --text publishes all of it as text")
                 }
-                JsonError::Syntax(error) if self.said.json => format!("the value is not JSON: {error}"),
+                JsonError::Syntax(error) if self.flags.json => format!("the value is not JSON: {error}"),
                 JsonError::Syntax(error) if is_json => {
                     format!("the file is not JSON: {error}. Correct it, or say --text")
                 }
@@ -111,8 +112,8 @@ impl Inference<'_> {
         })?;
         let (written, stored) = (text.trim(), value.to_json_text());
         // 1.10 is more likely the name of a version.
-        if !self.said.json && written.parse::<f64>().is_ok() && written != stored {
-            return Err(Kind::Usage.because(format!(
+        if !self.flags.json && written.parse::<f64>().is_ok() && written != stored {
+            return Err(FailureKind::Usage.with_message(format!(
                 "{written} could be a text or the number {stored}: say --text or --json"
             )));
         }
@@ -125,7 +126,7 @@ impl Inference<'_> {
         } in messages
         {
             let is_number = fixes.iter().any(|fix| fix.option == "numbers");
-            if is_number && !self.said.json {
+            if is_number && !self.flags.json {
                 self.warn(
                     line,
                     &format!("{text}; quote it if it is text, or say --json to accept that"),
@@ -138,12 +139,12 @@ impl Inference<'_> {
     }
 }
 
-fn checked(value: Result<ConfigValue, ValueError>) -> Result<ConfigValue, Failure> {
-    value.map_err(|error| Kind::Usage.because(error.to_string()))
+fn or_usage_error(value: Result<ConfigValue, ValueError>) -> Result<ConfigValue, Failure> {
+    value.map_err(|error| FailureKind::Usage.with_message(error.to_string()))
 }
 
 /// Whether a text with a mistake in it would be published where a service expects an object or a list.
-fn is_meant_as_json(text: &str) -> bool {
+fn looks_like_json(text: &str) -> bool {
     let mut text = text.trim();
     while let Some((_, rest)) = (text.strip_prefix("//").and_then(|comment| comment.split_once('\n')))
         .or_else(|| text.strip_prefix("/*")?.split_once("*/"))
@@ -167,14 +168,14 @@ mod tests {
 
     /// The type and JSON of the value, or the error, and then the warnings.
     fn inferred(file: &str, bytes: impl AsRef<[u8]>, flag: &str) -> String {
-        let said = Said {
+        let flags = ValueTypeFlags {
             text: flag == "--text",
             json: flag == "--json",
             secret_ref: flag == "--secret-ref",
         };
         let (file, warnings) = (Some(file).filter(|file| !file.is_empty()), Vec::new());
-        let mut inference = Inference { said, file, warnings };
-        let first = match inference.value(bytes.as_ref()) {
+        let mut inference = Inference { flags, file, warnings };
+        let first = match inference.infer(bytes.as_ref()) {
             Ok(value) => format!("{} {}", value.value_type(), value.to_json_text()),
             Err(failure) => format!("error: {}", failure.message),
         };
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_json_unless_that_would_change_it() {
+    fn value_is_json_unless_conversion_is_lossy() {
         for (value, flag, expected) in [
             ("1000", "", "number 1000"),
             ("-0.5", "", "number -0.5"),
@@ -213,10 +214,10 @@ mod tests {
             r#"[{"a":1,"a":2}]"#,
         ] {
             for flag in ["", "--json"] {
-                let said = inferred("", lossy, flag);
+                let result = inferred("", lossy, flag);
                 assert!(
-                    said.starts_with("error") && said.contains("--text") && !said.contains("--json"),
-                    "{said}"
+                    result.starts_with("error") && result.contains("--text") && !result.contains("--json"),
+                    "{result}"
                 );
             }
         }
@@ -224,8 +225,8 @@ mod tests {
     }
 
     #[test]
-    fn json_with_a_mistake_is_not_published_as_text_unless_that_is_said() {
-        for mistaken in [
+    fn malformed_json_requires_text_flag() {
+        for malformed in [
             r#"{"a": 1"#,
             "{perMinute: 1000}",
             "[a, b]",
@@ -233,9 +234,9 @@ mod tests {
             "[{\"id\": 1}, {\"id\": 2}\n",
             "// c\n{a}",
         ] {
-            let said = inferred("", mistaken, "");
-            assert!(said.starts_with("error") && said.contains("--text"), "{said}");
-            assert!(inferred("", mistaken, "--text").starts_with("string"));
+            let result = inferred("", malformed, "");
+            assert!(result.starts_with("error") && result.contains("--text"), "{result}");
+            assert!(inferred("", malformed, "--text").starts_with("string"));
         }
         assert!(inferred("a.json", "limit: 1", "").starts_with("error"));
         for text in [
@@ -251,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_read_as_its_author_meant_or_gets_a_warning() {
+    fn ambiguous_file_content_produces_warning() {
         let utf16 = b"\xff\xfe[\x001\x00]\x00";
         assert_eq!(
             inferred("a", "\u{feff}{\"limit\": 1000}\r\n", ""),
@@ -292,10 +293,10 @@ mod tests {
                 "a.yaml:1: the file does not parse",
             ),
         ] {
-            let said = inferred(file, bytes, flag);
+            let result = inferred(file, bytes, flag);
             assert!(
-                said.starts_with(&format!("{value}\nwarning: ")) && said.contains(warning),
-                "{said}"
+                result.starts_with(&format!("{value}\nwarning: ")) && result.contains(warning),
+                "{result}"
             );
         }
     }

@@ -11,10 +11,10 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 
 use crate::proxy::{self, Proxies};
 
-type Loaded = Result<Config, Box<dyn Error + Send + Sync>>;
+type ConfigResult = Result<Config, Box<dyn Error + Send + Sync>>;
 
 /// The configuration of `context` in `file`, each defaulting as in kubectl.
-pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> Loaded {
+pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> ConfigResult {
     let kubeconfig = file.map_or_else(Kubeconfig::read, Kubeconfig::read_from);
     let current = kubeconfig
         .as_ref()
@@ -28,7 +28,7 @@ pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> Loaded {
     {
         return with_proxy(config, None);
     }
-    of_context(&kubeconfig?, context)
+    config_for_context(&kubeconfig?, context)
 }
 
 /// The name of the current context in `file`.
@@ -37,7 +37,7 @@ pub(crate) fn current_context(file: Option<&Path>) -> Option<String> {
     kubeconfig.ok()?.current_context
 }
 
-fn of_context(kubeconfig: &Kubeconfig, name: Option<&str>) -> Loaded {
+fn config_for_context(kubeconfig: &Kubeconfig, name: Option<&str>) -> ConfigResult {
     let name = name.or(kubeconfig.current_context.as_deref());
     let name = name.ok_or(KubeconfigError::CurrentContextNotSet)?;
     let context = kubeconfig.contexts.iter().find(|named| named.name == name);
@@ -72,7 +72,7 @@ fn of_context(kubeconfig: &Kubeconfig, name: Option<&str>) -> Loaded {
 }
 
 /// The kubeconfig's `proxy-url` applies whatever the environment says.
-fn with_proxy(mut config: Config, proxy_url: Option<&str>) -> Loaded {
+fn with_proxy(mut config: Config, proxy_url: Option<&str>) -> ConfigResult {
     let proxies = Proxies::from_env();
     let setting = proxy_url.or_else(|| proxies.for_server(&config.cluster_url));
     config.proxy_url = setting.map(proxy::parse).transpose()?;

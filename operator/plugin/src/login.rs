@@ -20,12 +20,12 @@ use serde_json::json;
 
 use self::cache::Cache;
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind, kubernetes};
-use crate::person::Person;
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::user::KubernetesUser;
 
 /// The fix for nodes that do not know logins.
-pub(crate) const OLD_NODES: &str =
+pub(crate) const OLD_NODES_MESSAGE: &str =
     "the nodes are too old for Kubernetes logins.\nAsk an admin to upgrade them: set spec.image of the ConfmanCluster";
 
 /// Logs one user in to one cluster.
@@ -44,11 +44,11 @@ pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -
     let mut versions = members.filter_map(|member| member.version.as_deref()).peekable();
     // They would count each attempt as a failed login.
     if versions.peek().is_some() && versions.all(|version| version.starts_with("0.1.")) {
-        return Err(Kind::Refused.because(OLD_NODES));
+        return Err(FailureKind::Rejected.with_message(OLD_NODES_MESSAGE));
     }
     // Asked every time: one kubeconfig entry can stand for different users, as with AWS_PROFILE.
-    let person = Person::of(connection).await?;
-    let provider = Provider::new(connection, cluster, &person);
+    let user = KubernetesUser::current(connection).await?;
+    let provider = Provider::new(connection, cluster, &user);
     let login = match provider.cache.load() {
         Some(login) => login,
         None => provider.issue().await?,
@@ -57,16 +57,16 @@ pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -
 }
 
 impl Provider {
-    pub(crate) fn new(connection: &Connection, cluster: &ConfmanCluster, person: &Person) -> Self {
+    pub(crate) fn new(connection: &Connection, cluster: &ConfmanCluster, user: &KubernetesUser) -> Self {
         let mut namespaces = vec![connection.namespace.clone()];
         namespaces.extend(cluster.namespace());
         namespaces.dedup();
-        let mut groups = person.groups.clone();
+        let mut groups = user.groups.clone();
         groups.sort();
         let key = json!({
             "server": connection.config.cluster_url.to_string(),
             "cluster": [cluster.uid(), cluster.status.as_ref().and_then(|status| status.cluster_id.clone())],
-            "user": person.name,
+            "user": user.name,
             "groups": groups,
             "groupPatterns": cluster.spec.identity.as_ref().map(|identity| &identity.groups),
         });
@@ -77,13 +77,13 @@ impl Provider {
                 name: cluster.name_any(),
                 namespace: cluster.namespace(),
             },
-            username: person.name.clone(),
-            cache: Cache::of(Digest::of_canonical(&key)),
+            username: user.name.clone(),
+            cache: Cache::new(Digest::of_canonical(&key)),
         }
     }
 
     /// The object for `key`.
-    pub(crate) fn object(&self, key: &LoginKey) -> ConfmanLogin {
+    pub(crate) fn build_object(&self, key: &LoginKey) -> ConfmanLogin {
         let public_key = key.public_key();
         let id: String = Digest::of(&public_key).hex().chars().take(20).collect();
         let spec = ConfmanLoginSpec {
@@ -113,20 +113,23 @@ impl Provider {
 
     /// A new login, which is also cached.
     async fn issue(&self) -> Result<Login, Failure> {
-        let key = new_key()?;
-        let created = self.create(&self.object(&key), &PostParams::default()).await;
-        let created = created.map_err(|error| failure(&error))?;
+        let key = generate_key()?;
+        let created = self.create(&self.build_object(&key), &PostParams::default()).await;
+        let created = created.map_err(|error| login_failure(&error))?;
         let request = Patch::Merge(json!({"status": {"stamp": "requested"}}));
         let api = self.api(&created.namespace().unwrap_or_default());
         let signed = api
             .patch_status(&created.name_any(), &PatchParams::default(), &request)
             .await;
-        let status = signed.map_err(|error| failure(&error))?.status.unwrap_or_default();
+        let status = signed
+            .map_err(|error| login_failure(&error))?
+            .status
+            .unwrap_or_default();
         let stamp: Signed<LoginStatement> = serde_json::from_str(&status.stamp.unwrap_or_default())
             .map_err(|_| admission_failure("admission did not sign the ConfmanLogin"))?;
         let username = &stamp.statement.user.username;
         if *username != self.username {
-            return Err(Kind::Refused.because(format!(
+            return Err(FailureKind::Rejected.with_message(format!(
                 "your Kubernetes login changed from {} to {username}; run the command again",
                 self.username
             )));
@@ -141,45 +144,47 @@ impl LoginProvider for Provider {
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>> {
         Box::pin(async {
             self.issue().await.map_err(|Failure { kind, message }| match kind {
-                Kind::Fault => ClientError::Unreachable(message),
-                Kind::Unread
-                | Kind::Usage
-                | Kind::Refused
-                | Kind::NotFound
-                | Kind::Unfinished
-                | Kind::Alarm
-                | Kind::Differs => ClientError::Problem(Box::new(Problem::new(ProblemType::Forbidden, message))),
+                FailureKind::Runtime => ClientError::Unreachable(message),
+                FailureKind::BrokenPipe
+                | FailureKind::Usage
+                | FailureKind::Rejected
+                | FailureKind::NotFound
+                | FailureKind::Timeout
+                | FailureKind::Integrity
+                | FailureKind::DiffFound => {
+                    ClientError::Problem(Box::new(Problem::new(ProblemType::Forbidden, message)))
+                }
             })
         })
     }
 }
 
 /// A new private key.
-pub(crate) fn new_key() -> Result<LoginKey, Failure> {
-    LoginKey::generate().map_err(|error| Kind::Fault.because(format!("cannot generate a key: {error}")))
+pub(crate) fn generate_key() -> Result<LoginKey, Failure> {
+    LoginKey::generate().map_err(|error| FailureKind::Runtime.with_message(format!("cannot generate a key: {error}")))
 }
 
 /// Why the API server did not take a `ConfmanLogin`, with the fix.
-pub(crate) fn failure(error: &kube::Error) -> Failure {
+pub(crate) fn login_failure(error: &kube::Error) -> Failure {
     let what = "create a ConfmanLogin";
     let kube::Error::Api(status) = error else {
-        return kubernetes(what, error);
+        return kube_failure(what, error);
     };
-    let said = &status.message;
+    let message = &status.message;
     match status.code {
-        404 if !said.contains("namespaces") => Kind::Refused.because(
+        404 if !message.contains("namespaces") => FailureKind::Rejected.with_message(
             "the CRD confmanlogins.confman.io is not installed.\nAsk an admin to upgrade the charts confman-crds and confman",
         ),
-        403 if said.contains(r#"resource "confmanlogins"#) => Kind::Refused.because(format!(
-            "{said}.\nAsk for the role confman-view in your Kubernetes namespace. If you have it, the chart confman needs upgrading"
+        403 if message.contains(r#"resource "confmanlogins"#) => FailureKind::Rejected.with_message(format!(
+            "{message}.\nAsk for the role confman-view in your Kubernetes namespace. If you have it, the chart confman needs upgrading"
         )),
-        code if code >= 500 || said.contains("ValidatingAdmissionPolicy") => admission_failure(said),
-        _ => kubernetes(what, error),
+        code if code >= 500 || message.contains("ValidatingAdmissionPolicy") => admission_failure(message),
+        _ => kube_failure(what, error),
     }
 }
 
 fn admission_failure(what: impl Display) -> Failure {
-    Kind::Fault.because(format!(
+    FailureKind::Runtime.with_message(format!(
         "{what}.\nAdmission is down, or older than the CRDs: `{KUBECTL_CONFMAN} doctor` says what to do"
     ))
 }

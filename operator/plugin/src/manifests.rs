@@ -6,37 +6,41 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 use crate::files::read;
 
-const GROUP: &[u8] = b"confman.io/v1";
+const API_VERSION_PREFIX: &[u8] = b"confman.io/v1";
 
 /// Our objects in these files and folders; `-` is standard input. Other manifests are skipped.
-pub(crate) fn objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
+pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     let mut files = Vec::new();
     for path in paths {
-        list(path, &mut files)
-            .map_err(|error| Kind::Usage.because(format!("cannot read {}: {error}", path.display())))?;
+        collect_files(path, &mut files)
+            .map_err(|error| FailureKind::Usage.with_message(format!("cannot read {}: {error}", path.display())))?;
     }
     let mut objects = Vec::new();
     for file in files {
         let bytes = read(&file, u64::MAX)?;
         // Without the zero bytes, UTF-16 is found too.
         let narrow: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
-        if narrow.windows(GROUP.len()).any(|window| window == GROUP) {
-            let parsed = parse(&bytes).map_err(|error| Kind::Usage.because(format!("{}: {error}", file.display())))?;
+        if narrow
+            .windows(API_VERSION_PREFIX.len())
+            .any(|window| window == API_VERSION_PREFIX)
+        {
+            let parsed = parse(&bytes)
+                .map_err(|error| FailureKind::Usage.with_message(format!("{}: {error}", file.display())))?;
             objects.extend(parsed);
         }
     }
     objects.retain(|object| {
         object["apiVersion"]
             .as_str()
-            .is_some_and(|version| version.as_bytes().starts_with(GROUP))
+            .is_some_and(|version| version.as_bytes().starts_with(API_VERSION_PREFIX))
     });
     Ok(objects)
 }
 
-fn list(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+fn collect_files(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     if !path.is_dir() {
         files.push(path.to_owned());
         return Ok(());
@@ -50,7 +54,7 @@ fn list(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
             .is_some_and(|it| ["yaml", "yml", "json"].iter().any(|known| it == *known));
         let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
         if !is_hidden && (is_manifest || entry.file_type()?.is_dir()) {
-            list(&path, files)?;
+            collect_files(&path, files)?;
         }
     }
     Ok(())

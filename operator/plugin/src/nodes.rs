@@ -20,81 +20,81 @@ use tokio_rustls::rustls::pki_types::ServerName;
 
 use crate::connection::{Connection, Options};
 use crate::credential;
-use crate::failure::{Failure, Kind, kubernetes};
-use crate::forwarded;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::location::ConfigLocation;
 use crate::login;
-use crate::output::tell;
-use crate::place::Place;
+use crate::output::print_notice;
+use crate::port_forward;
 use crate::proxy::{self, Proxies};
-use crate::suggested::KUBECTL_CONFMAN;
-use crate::text::plain;
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::text::sanitize;
 
 /// Port of a pod where nodes answer.
-const PORT: u16 = 8080;
+const NODE_HTTP_PORT: u16 = 8080;
 /// Nodes themselves wait up to 10 s for a commit.
-const TIMEOUT: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Nodes that can be asked.
 #[derive(Clone)]
-pub(crate) struct Nodes {
+pub(crate) struct NodeConnection {
     pub(crate) client: Client,
     cluster: String,
     credential: Credential,
     /// Why the Kubernetes login is not used, unless a credential was given.
-    no_login: Option<Failure>,
+    login_failure: Option<Failure>,
 }
 
-impl Nodes {
+impl NodeConnection {
     /// Nodes of this cluster, or of the only one.
-    pub(crate) async fn of(connection: &Connection, cluster: Option<&ClusterRef>) -> Result<Self, Failure> {
+    pub(crate) async fn connect(connection: &Connection, cluster: Option<&ClusterRef>) -> Result<Self, Failure> {
         let cluster = connection.cluster(cluster).await?;
-        Self::of_cluster(connection, &cluster, None).await
+        Self::for_cluster(connection, &cluster, None).await
     }
 
     /// Nodes that have `place`.
-    pub(crate) async fn at(connection: &Connection, place: &Place) -> Result<Self, Failure> {
-        let cluster = connection.cluster(place.cluster()).await?;
-        Self::of_cluster(connection, &cluster, Some(place)).await
+    pub(crate) async fn for_location(connection: &Connection, location: &ConfigLocation) -> Result<Self, Failure> {
+        let cluster = connection.cluster(location.cluster()).await?;
+        Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
     /// Nodes of this cluster, with the credential that was given or else the Kubernetes login.
-    pub(crate) async fn of_cluster(
+    pub(crate) async fn for_cluster(
         connection: &Connection,
         cluster: &ConfmanCluster,
-        place: Option<&Place>,
+        location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
         let nodes = Self {
-            client: Box::pin(connect(connection, cluster)).await?,
+            client: Box::pin(open_client(connection, cluster)).await?,
             cluster: cluster.name_any(),
             credential: Credential::Anonymous,
-            no_login: None,
+            login_failure: None,
         };
-        match credential::given(&connection.options) {
-            Some(given) => Ok(nodes.using(given, None)),
-            None => Box::pin(nodes.log_in(connection, cluster, place)).await,
+        match credential::explicit(&connection.options) {
+            Some(given) => Ok(nodes.with_credential(given, None)),
+            None => Box::pin(nodes.log_in(connection, cluster, location)).await,
         }
     }
 
     /// The nodes at `--url`, with the credential that was given.
     pub(crate) fn direct(options: &Options) -> Result<Self, Failure> {
         if options.url.is_empty() {
-            return Err(Kind::Usage.because("without Kubernetes, give --url or set CONFMAN_URL"));
+            return Err(FailureKind::Usage.with_message("without Kubernetes, give --url or set CONFMAN_URL"));
         }
         let nodes = Self {
-            client: client(options, options.url.clone())?,
+            client: build_client(options, options.url.clone())?,
             cluster: options.url.join(", "),
             credential: Credential::Anonymous,
-            no_login: None,
+            login_failure: None,
         };
-        Ok(nodes.using(credential::given(options).unwrap_or(Credential::Anonymous), None))
+        Ok(nodes.with_credential(credential::explicit(options).unwrap_or(Credential::Anonymous), None))
     }
 
-    fn using(&self, credential: Credential, no_login: Option<Failure>) -> Self {
+    fn with_credential(&self, credential: Credential, login_failure: Option<Failure>) -> Self {
         Self {
             client: self.client.with_credential(credential.clone()),
             cluster: self.cluster.clone(),
             credential,
-            no_login,
+            login_failure,
         }
     }
 
@@ -104,90 +104,92 @@ impl Nodes {
         self,
         connection: &Connection,
         cluster: &ConfmanCluster,
-        place: Option<&Place>,
+        location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
         let fallback = credential::fallback(connection, cluster).await;
         if let Some(token @ Credential::Token(_)) = &fallback {
-            let nodes = self.using(token.clone(), None);
-            let has_one = |caller: WhoamiView| place.map_or(!caller.roles.is_empty(), |place| has_role(&caller, place));
-            if nodes.whoami().await.is_ok_and(has_one) {
+            let nodes = self.with_credential(token.clone(), None);
+            let is_authorized =
+                |caller: WhoamiView| location.map_or(!caller.roles.is_empty(), |location| has_role(&caller, location));
+            if nodes.whoami().await.is_ok_and(is_authorized) {
                 return Ok(nodes);
             }
         }
         let logged_in = async {
             let session = login::session(connection, cluster).await?;
-            let nodes = self.using(Credential::Kubernetes(session), None);
+            let nodes = self.with_credential(Credential::Kubernetes(session), None);
             nodes.whoami().await.map(|caller| (nodes, caller))
         };
         let failure = match logged_in.await {
             Ok((nodes, caller)) => {
-                let Some(place) = place.filter(|place| !has_role(&caller, place)) else {
+                let Some(location) = location.filter(|location| !has_role(&caller, location)) else {
                     return Ok(nodes);
                 };
-                let why = Kind::Refused.because(format!("{} has no role in {}", caller.principal, place.namespace));
-                return Ok(fallback.map_or(nodes, |fallback| self.using(fallback, Some(why))));
+                let why = FailureKind::Rejected
+                    .with_message(format!("{} has no role in {}", caller.principal, location.namespace));
+                return Ok(fallback.map_or(nodes, |fallback| self.with_credential(fallback, Some(why))));
             }
             Err(failure) => failure,
         };
         if fallback.is_some() {
-            tell(&plain(&format!(
+            print_notice(&sanitize(&format!(
                 "warning: continuing without your Kubernetes login: {}",
                 failure.message
             )));
         }
         // Anonymous reads may also have been enabled over HTTP.
-        Ok(self.using(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
+        Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
     }
 
     /// The caller as the nodes know them.
     pub(crate) async fn whoami(&self) -> Result<WhoamiView, Failure> {
-        let answer = self.client.whoami().await;
-        answer.map_err(|error| self.failure("log in to the nodes", &error))
+        let response = self.client.whoami().await;
+        response.map_err(|error| self.to_failure("log in to the nodes", &error))
     }
 
     /// What an error means that came while the nodes were asked to do `what`.
-    pub(crate) fn failure(&self, what: &str, error: &ClientError) -> Failure {
+    pub(crate) fn to_failure(&self, action: &str, error: &ClientError) -> Failure {
         let status = error.problem().map(|problem| problem.status);
-        let said = error
+        let detail = error
             .problem()
             .map_or_else(|| error.to_string(), |problem| problem.detail.clone());
         match status {
             Some(401) => {
-                let is_fault = self.no_login.as_ref().is_some_and(|why| why.kind == Kind::Fault);
-                let kind = if is_fault { Kind::Fault } else { Kind::Refused };
-                kind.because(format!("cannot {what}: {}", self.unknown(error, &said)))
+                let is_transient = self.login_failure.as_ref().is_some_and(|why| why.kind == FailureKind::Runtime);
+                let kind = if is_transient { FailureKind::Runtime } else { FailureKind::Rejected };
+                kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(error, &detail)))
             }
-            Some(404) => Kind::NotFound.because(format!(
-                "cannot {what}: {said}.\nIt does not exist, or you hold no role there: what you may not read is reported \
+            Some(404) => FailureKind::NotFound.with_message(format!(
+                "cannot {action}: {detail}.\nIt does not exist, or you hold no role there: what you may not read is reported \
                  as not found"
             )),
-            Some(400..=499) => Kind::Refused.because(format!("cannot {what}: {said}")),
-            Some(_) | None => Kind::Fault.because(format!(
-                "cannot {what}: {said}.\n`{KUBECTL_CONFMAN} status` shows the cluster's health"
+            Some(400..=499) => FailureKind::Rejected.with_message(format!("cannot {action}: {detail}")),
+            Some(_) | None => FailureKind::Runtime.with_message(format!(
+                "cannot {action}: {detail}.\n`{KUBECTL_CONFMAN} status` shows the cluster's health"
             )),
         }
     }
 
     /// What to do when the nodes do not know the caller.
-    fn unknown(&self, error: &ClientError, said: &str) -> String {
+    fn unauthorized_advice(&self, error: &ClientError, detail: &str) -> String {
         let cluster = &self.cluster;
         let field = error.problem().and_then(|problem| problem.field.as_deref());
         match self.credential {
             Credential::Anonymous => format!(
                 "{}.\nUntil then, set CONFMAN_API_KEY to an API key of {cluster}, or CONFMAN_TOKEN to a token that it accepts",
-                self.no_login.as_ref().map_or(said, |why| why.message.as_str())
+                self.login_failure.as_ref().map_or(detail, |why| why.message.as_str())
             ),
             Credential::Kubernetes(_) if field == Some(PROBLEM_FIELD) => format!(
-                "the nodes of {cluster} refuse your Kubernetes login: {said}.\nCheck the conditions of the ConfmanCluster and the \
+                "the nodes of {cluster} refuse your Kubernetes login: {detail}.\nCheck the conditions of the ConfmanCluster and the \
                  clocks of its nodes"
             ),
-            Credential::Kubernetes(_) => login::OLD_NODES.to_owned(),
+            Credential::Kubernetes(_) => login::OLD_NODES_MESSAGE.to_owned(),
             Credential::ApiKey(_) => format!(
-                "the nodes of {cluster} refuse the API key of --api-key or CONFMAN_API_KEY: {said}.\nIt may have been revoked, or \
+                "the nodes of {cluster} refuse the API key of --api-key or CONFMAN_API_KEY: {detail}.\nIt may have been revoked, or \
                  be of another cluster"
             ),
             Credential::Token(_) => format!(
-                "the nodes of {cluster} refuse the token: {said}.\nIt may have expired, or be for another audience; `kubectl confman` \
+                "the nodes of {cluster} refuse the token: {detail}.\nIt may have expired, or be for another audience; `kubectl confman` \
                  takes another one in CONFMAN_TOKEN"
             ),
         }
@@ -195,34 +197,34 @@ impl Nodes {
 }
 
 /// Whether `caller` has a role at `place`, whose key may really be a namespace. Assumed where the list of roles is cut.
-fn has_role(caller: &WhoamiView, place: &Place) -> bool {
-    let mut namespaces = caller.roles.iter().map(|held| &held.namespace);
+fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
+    let mut namespaces = caller.roles.iter().map(|grant| &grant.namespace);
     caller.roles.len() >= limits::PAGE.value
-        || namespaces.any(|namespace| *namespace == place.namespace || namespace.as_str() == place.path())
+        || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.path())
 }
 
 /// A client without a credential, at `--url` or through a forwarded port.
-async fn connect(connection: &Connection, cluster: &ConfmanCluster) -> Result<Client, Failure> {
+async fn open_client(connection: &Connection, cluster: &ConfmanCluster) -> Result<Client, Failure> {
     let options = &connection.options;
     let endpoints = if options.url.is_empty() {
-        vec![format!("http://{}", forward(connection, cluster).await?)]
+        vec![format!("http://{}", start_port_forward(connection, cluster).await?)]
     } else {
         options.url.clone()
     };
-    client(options, endpoints)
+    build_client(options, endpoints)
 }
 
 /// A client without a credential.
-fn client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
+fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
     let ca_pem = options.ca_file.as_ref().map(|file| {
-        let unreadable = |error| Kind::Usage.because(format!("--ca-file {}: {error}", file.display()));
+        let unreadable = |error| FailureKind::Usage.with_message(format!("--ca-file {}: {error}", file.display()));
         std::fs::read(file).map_err(unreadable)
     });
     let options = ClientOptions {
         endpoints,
         credential: Credential::Anonymous,
         ca_pem: ca_pem.transpose()?,
-        timeout: TIMEOUT,
+        timeout: REQUEST_TIMEOUT,
     };
     let proxies = Proxies::from_env();
     let client = Client::with_proxy(&options, move |url| {
@@ -230,11 +232,11 @@ fn client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> 
         let server = url.parse().ok().filter(|_| url.starts_with("https:"))?;
         Some(proxy::parse(proxies.for_server(&server)?).ok()?.to_string())
     });
-    client.map_err(|error| Kind::Usage.because(format!("cannot query the nodes: {}", with_causes(&error))))
+    client.map_err(|error| FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(&error))))
 }
 
 /// A value from the JSON text and type that a node answered.
-pub(crate) fn value_of(json: &str, value_type: ValueType) -> Result<ConfigValue, Failure> {
+pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigValue, Failure> {
     let text = || serde_json::from_str::<String>(json).unwrap_or_default();
     let value = if value_type == ValueType::Binary {
         ConfigValue::from_base64(&text())
@@ -243,11 +245,11 @@ pub(crate) fn value_of(json: &str, value_type: ValueType) -> Result<ConfigValue,
     } else {
         ConfigValue::from_json_text(json)
     };
-    value.map_err(|error| Kind::Fault.because(format!("the value cannot be read: {error}")))
+    value.map_err(|error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}")))
 }
 
 /// Every item of a list that comes in pages.
-pub(crate) async fn all<T>(
+pub(crate) async fn collect_pages<T>(
     mut page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
 ) -> Result<Vec<T>, ClientError> {
     let (mut items, mut restarts) = (Vec::new(), 5);
@@ -270,36 +272,42 @@ pub(crate) async fn all<T>(
 
 /// Opens a port on the loopback that leads to a node, for as long as this program runs. It is plain HTTP here, whatever the node
 /// speaks.
-async fn forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<SocketAddr, Failure> {
+async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<SocketAddr, Failure> {
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
     let pod = ready_pod(&pods, cluster).await?;
     let what = format!("forward a port to pod {pod}");
     // The first connection is made at once: it says whether one may.
-    let first = pods.portforward(&pod, &[PORT]).await;
-    let mut opened = Some(first.map_err(|error| kubernetes(&what, &error))?);
-    let unable = |error| Kind::Fault.because(format!("cannot open a port on the loopback: {error}"));
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unable)?;
-    let address = listener.local_addr().map_err(unable)?;
-    let unusable = |error| Kind::Fault.because(format!("cannot set up TLS: {error}"));
-    let tls = cluster.spec.tls.as_ref().map(|_| forwarded::connector());
-    let tls = tls.transpose().map_err(unusable)?;
+    let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
+    let mut opened = Some(first.map_err(|error| kube_failure(&what, &error))?);
+    let listen_error =
+        |error| FailureKind::Runtime.with_message(format!("cannot open a port on the loopback: {error}"));
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+        .await
+        .map_err(listen_error)?;
+    let address = listener.local_addr().map_err(listen_error)?;
+    let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
+    let tls = cluster.spec.tls.as_ref().map(|_| port_forward::connector());
+    let tls = tls.transpose().map_err(tls_error)?;
     tokio::spawn(async move {
-        while let Ok((mut here, _)) = listener.accept().await {
+        while let Ok((mut local, _)) = listener.accept().await {
             let forwarder = match opened.take() {
                 Some(forwarder) => Ok(forwarder),
-                None => pods.portforward(&pod, &[PORT]).await,
+                None => pods.portforward(&pod, &[NODE_HTTP_PORT]).await,
             };
             // Where that fails, the connection ends unanswered, and the caller is told so.
-            let Some(mut there) = forwarder.ok().and_then(|mut forwarder| forwarder.take_stream(PORT)) else {
+            let Some(mut remote) = forwarder
+                .ok()
+                .and_then(|mut forwarder| forwarder.take_stream(NODE_HTTP_PORT))
+            else {
                 continue;
             };
             let tls = tls.clone();
             tokio::spawn(async move {
                 let Some(tls) = tls else {
-                    return copy_bidirectional(&mut here, &mut there).await;
+                    return copy_bidirectional(&mut local, &mut remote).await;
                 };
                 let node = ServerName::from(IpAddr::from(Ipv4Addr::LOCALHOST));
-                copy_bidirectional(&mut here, &mut tls.connect(node, there).await?).await
+                copy_bidirectional(&mut local, &mut tls.connect(node, remote).await?).await
             });
         }
     });
@@ -316,12 +324,12 @@ async fn ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, 
     candidates.sort_by_key(|pod| Some(pod) != leader.as_ref());
     for candidate in candidates {
         let found = pods.get_opt(&candidate).await;
-        let found = found.map_err(|error| kubernetes(&format!("find the pods of {name}"), &error))?;
+        let found = found.map_err(|error| kube_failure(&format!("find the pods of {name}"), &error))?;
         if found.is_some_and(|pod| is_node_of(&pod, &name) && is_ready(&pod)) {
             return Ok(candidate);
         }
     }
-    Err(Kind::Fault.because(format!(
+    Err(FailureKind::Runtime.with_message(format!(
         "no node of {name} is ready: `{KUBECTL_CONFMAN} status` shows the cluster's health"
     )))
 }

@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write};
 use clap::ValueEnum;
 use serde::Serialize;
 
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 
 /// How the answer is printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -28,8 +28,8 @@ impl Format {
     pub(crate) fn print(self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         match self {
             Self::Table | Self::Wide | Self::Markdown => write(&text()),
-            Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| unwritable(&error))? + "\n")),
-            Self::Yaml => write(&yaml(data, confman_api::yaml::from_json)?),
+            Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| serialize_error(&error))? + "\n")),
+            Self::Yaml => write(&to_yaml(data, confman_api::yaml::from_json)?),
         }
     }
 
@@ -39,50 +39,50 @@ impl Format {
     }
 
     /// Whether a program reads the answer.
-    pub(crate) fn is_data(self) -> bool {
+    pub(crate) fn is_machine_readable(self) -> bool {
         matches!(self, Self::Json | Self::Yaml)
     }
 }
 
 /// `data` as YAML that every reader takes for the same: kubectl reads YAML 1.1, to which a plain `no` is false.
-fn yaml(data: &impl Serialize, of_json: fn(&str) -> Option<String>) -> Result<String, Failure> {
-    let json = serde_json::to_string(data).map_err(|error| unwritable(&error))?;
-    let yaml = of_json(&json);
-    yaml.ok_or_else(|| Kind::Fault.because("the response is nested too deeply for YAML: use -o json"))
+fn to_yaml(data: &impl Serialize, convert: fn(&str) -> Option<String>) -> Result<String, Failure> {
+    let json = serde_json::to_string(data).map_err(|error| serialize_error(&error))?;
+    let yaml = convert(&json);
+    yaml.ok_or_else(|| FailureKind::Runtime.with_message("the response is nested too deeply for YAML: use -o json"))
 }
 
 /// `data` as YAML for Git, with text of several lines as block scalars.
-pub(crate) fn yaml_file(data: &impl Serialize) -> Result<String, Failure> {
-    yaml(data, confman_api::yaml::with_block_scalars)
+pub(crate) fn to_yaml_file(data: &impl Serialize) -> Result<String, Failure> {
+    to_yaml(data, confman_api::yaml::with_block_scalars)
 }
 
-fn unwritable(error: &dyn std::error::Error) -> Failure {
-    Kind::Fault.because(format!("the response cannot be printed: {error}"))
+fn serialize_error(error: &dyn std::error::Error) -> Failure {
+    FailureKind::Runtime.with_message(format!("the response cannot be printed: {error}"))
 }
 
 /// Writes text to standard output, colours only on a terminal that wants them.
 pub(crate) fn write(text: &str) -> Result<(), Failure> {
     let mut out = anstream::AutoStream::auto(io::stdout().lock());
-    written(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
+    map_write_error(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
 }
 
 /// Writes bytes to standard output as they are.
 pub(crate) fn write_raw(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
-    written(out.write_all(bytes).and_then(|()| out.flush()))
+    map_write_error(out.write_all(bytes).and_then(|()| out.flush()))
 }
 
-fn written(result: io::Result<()>) -> Result<(), Failure> {
+fn map_write_error(result: io::Result<()>) -> Result<(), Failure> {
     result.map_err(|error| {
         if error.kind() == io::ErrorKind::BrokenPipe {
-            return Kind::Unread.because("");
+            return FailureKind::BrokenPipe.with_message("");
         }
-        Kind::Fault.because(format!("cannot write to standard output: {error}"))
+        FailureKind::Runtime.with_message(format!("cannot write to standard output: {error}"))
     })
 }
 
 /// Tells people how far a command is; standard output stays for the answer.
-pub(crate) fn tell(text: &str) {
+pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
 }
 
@@ -96,7 +96,7 @@ impl Progress {
     const ERASE: &'static str = "\r\u{1b}[K";
 
     /// Says it, if it is news.
-    pub(crate) fn say(&mut self, text: String) {
+    pub(crate) fn update(&mut self, text: String) {
         if text == self.last {
             return;
         }
@@ -104,13 +104,13 @@ impl Progress {
             // A terminal that is gone needs no progress.
             let _ = write!(io::stderr(), "{}{text} …", Self::ERASE);
         } else {
-            tell(&text);
+            print_notice(&text);
         }
         self.last = text;
     }
 
     /// What was said last.
-    pub(crate) fn last(&self) -> &str {
+    pub(crate) fn last_message(&self) -> &str {
         &self.last
     }
 }
@@ -130,9 +130,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_that_looks_like_something_else_stays_a_text() {
+    fn yaml_quotes_strings_that_resemble_other_types() {
         let data = json!({"value": {"country": "no", "code": "1_000"}, "text": "yes", "open": true});
         let expected = "open: true\ntext: \"yes\"\nvalue:\n  code: \"1_000\"\n  country: \"no\"\n";
-        assert_eq!(yaml_file(&data).as_deref(), Ok(expected));
+        assert_eq!(to_yaml_file(&data).as_deref(), Ok(expected));
     }
 }

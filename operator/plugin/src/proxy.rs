@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_proxy_is_matched_against_the_server() {
+    fn no_proxy_is_matched_against_server_address() {
         for (bypass, server, is_proxied) in [
             ("", "https://api.corp.test", true),
             ("proxy.test", "https://api.corp.test", true),

@@ -13,14 +13,14 @@ use confman_translate::inheritance::NEEDS_ADMIN;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use crate::failure::{Failure, Kind};
-use crate::output::tell;
-use crate::suggested::KUBECTL_CONFMAN;
-use crate::table::{BAD, Cell, GOOD, QUIET, STRONG, Table, WAITING};
-use crate::text::{age, excerpt, plain};
+use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::table::{BAD, BOLD, Cell, DIM, GOOD, Table, WAITING};
+use crate::text::{excerpt, format_age, sanitize};
 
 /// No key has more versions than this in practice; trying them all takes well under a second.
-const MOST_VERSIONS: u64 = 100_000;
+const MAX_BASE_VERSION: u64 = 100_000;
 
 /// Whether a request is decided. A published one may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
@@ -28,15 +28,15 @@ pub(crate) fn is_final(object: &PublishRequest) -> bool {
 }
 
 /// Whether the cluster refused to take it, so that nobody can decide about it.
-pub(crate) fn is_refused(object: &PublishRequest) -> bool {
+pub(crate) fn is_submission_rejected(object: &PublishRequest) -> bool {
     let status = object.status.as_ref();
-    status.is_some_and(|status| status.digest.is_none() && why_stalled(status).is_some())
+    status.is_some_and(|status| status.digest.is_none() && stalled_message(status).is_some())
 }
 
 /// Whether the cluster took it for one that was published before, and did nothing.
-pub(crate) fn is_repeated(object: &PublishRequest) -> bool {
+pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
     let status = object.status.as_ref();
-    state(object) == "Superseded" && status.is_some_and(|status| why_stalled(status).is_none())
+    state(object) == "Superseded" && status.is_some_and(|status| stalled_message(status).is_none())
 }
 
 /// Where a request stands.
@@ -47,7 +47,7 @@ pub(crate) fn state(object: &PublishRequest) -> &str {
 
 /// The state in its colour; `WrongCa` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
-    let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated).is_some();
+    let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some();
     let state = if is_outdated { "Outdated" } else { state(object) };
     let style = match state {
         "Published" => GOOD,
@@ -63,7 +63,7 @@ pub(crate) fn requester(object: &PublishRequest) -> &str {
 }
 
 /// `1 of 2`.
-pub(crate) fn approvals(status: &PublishRequestStatus) -> String {
+pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
     let number = |number: Option<i32>| number.unwrap_or_default();
     format!(
         "{} of {}",
@@ -73,13 +73,13 @@ pub(crate) fn approvals(status: &PublishRequestStatus) -> String {
 }
 
 /// How long ago it was made.
-pub(crate) fn asked(object: &PublishRequest, now: Timestamp) -> String {
+pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
     let created = object.creation_timestamp();
-    created.map(|created| age(now, created.0)).unwrap_or_default()
+    created.map(|created| format_age(now, created.0)).unwrap_or_default()
 }
 
 /// `NAMESPACE/KEY`, or `NAMESPACE (3 keys)`.
-pub(crate) fn subject(namespace: &str, spec: &PublishRequestSpec) -> String {
+pub(crate) fn format_target(namespace: &str, spec: &PublishRequestSpec) -> String {
     match spec.keys().collect::<Vec<_>>().as_slice() {
         [key] => format!("{}/{key}", namespace.trim_end_matches('/')),
         keys => format!("{namespace} ({} keys)", keys.len()),
@@ -87,7 +87,7 @@ pub(crate) fn subject(namespace: &str, spec: &PublishRequestSpec) -> String {
 }
 
 /// Its operations, each once.
-pub(crate) fn operations(spec: &PublishRequestSpec) -> String {
+pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
     let named = spec.changes.iter().map(|change| match change.operation.as_str() {
         "" => "Put",
         other => other,
@@ -110,16 +110,17 @@ pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
     ]);
     for request in requests {
         let spec = &request.spec;
-        let counted =
-            |status: &PublishRequestStatus| approvals(status) + if status.needs_admin { ", with an admin" } else { "" };
-        table.row([
+        let counted = |status: &PublishRequestStatus| {
+            format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" }
+        };
+        table.add_row([
             request.name_any().into(),
-            subject(&spec.namespace_ref.name, spec).into(),
-            operations(spec).into(),
+            format_target(&spec.namespace_ref.name, spec).into(),
+            format_operations(spec).into(),
             state_cell(request),
             request.status.as_ref().map(counted).unwrap_or_default().into(),
             requester(request).into(),
-            asked(request, now).into(),
+            request_age(request, now).into(),
             excerpt(spec.reason.as_deref().unwrap_or_default(), 40).into(),
         ]);
     }
@@ -127,14 +128,14 @@ pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
 }
 
 /// What warns that something else went live since this was asked for, so that approving it publishes nothing.
-pub(crate) fn outdated(status: &PublishRequestStatus) -> Option<&str> {
+pub(crate) fn outdated_message(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let outdated = conditions.find(|condition| condition.reason == "Outdated")?;
     Some(&outdated.message)
 }
 
 /// Why an approved request is not published yet, if its `publishAt` or a freeze holds it back.
-pub(crate) fn held(status: &PublishRequestStatus) -> Option<&str> {
+pub(crate) fn hold_reason(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let held = conditions.find(|it| it.type_ == "Approved" && ["Scheduled", "Frozen"].contains(&it.reason.as_str()))?;
     Some(&held.message)
@@ -148,7 +149,7 @@ pub(crate) fn is_undoable(object: &PublishRequest) -> bool {
 }
 
 /// `undone by user:bob at …: why`.
-pub(crate) fn undone(status: &PublishRequestStatus) -> Option<String> {
+pub(crate) fn undo_summary(status: &PublishRequestStatus) -> Option<String> {
     let undone = status.undone.as_ref()?;
     Some(translate::terms::describe_undo(
         &undone.by,
@@ -158,24 +159,24 @@ pub(crate) fn undone(status: &PublishRequestStatus) -> Option<String> {
 }
 
 /// One line for each label that has a content; further lines of it stand below the first.
-pub(crate) fn labelled(fields: impl IntoIterator<Item = (&'static str, String)>) -> String {
+pub(crate) fn format_fields(fields: impl IntoIterator<Item = (&'static str, String)>) -> String {
     let mut text = String::new();
     for (label, content) in fields.into_iter().filter(|(_, content)| !content.is_empty()) {
-        let content = plain(&content).replace('\n', "\n              ");
+        let content = sanitize(&content).replace('\n', "\n              ");
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{STRONG}{label:<13}{STRONG:#} {content}");
+        let _ = writeln!(text, "{BOLD}{label:<13}{BOLD:#} {content}");
     }
     text
 }
 
 /// Lines of a unified diff in their colours.
-pub(crate) fn diff_lines(diff: &str) -> String {
+pub(crate) fn colorize_diff(diff: &str) -> String {
     let mut text = String::new();
-    for line in plain(diff).lines() {
+    for line in sanitize(diff).lines() {
         let style = match line.chars().next() {
             Some('+') => GOOD,
             Some('-') => BAD,
-            Some('@') => QUIET,
+            Some('@') => DIM,
             _ => anstyle::Style::new(),
         };
         let _ = writeln!(text, "{style}{line}{style:#}");
@@ -185,48 +186,48 @@ pub(crate) fn diff_lines(diff: &str) -> String {
 
 /// What is known of the digest that a reviewer agrees to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Checked {
+pub(crate) enum DigestCheck {
     /// It is of exactly this key, operation and value, on top of this version.
-    Content(u64),
+    SingleKey(u64),
     /// It is of exactly these keys, operations and values.
-    Set,
+    ChangeSet,
     /// The value is in the cluster and not in the object: only the nodes can tell.
-    Elsewhere,
+    Unverifiable,
 }
 
 /// Computes the digest of a request anew from what its object says. Whoever approves a digest approves what it was made of,
 /// whatever is shown beside it.
-pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Result<Checked, Failure> {
-    let alarm = |why: String| {
-        Kind::Alarm.because(format!(
+pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace) -> Result<DigestCheck, Failure> {
+    let integrity_error = |why: String| {
+        FailureKind::Integrity.with_message(format!(
             "publish request {}: {why}.\nSomebody or something has altered it. Approve nothing, and tell the cluster's \
              administrators",
             object.name_any()
         ))
     };
-    let said = object.status.as_ref().and_then(|status| status.digest.as_deref());
-    let Some(said) = said else {
-        return Err(Kind::Unfinished.because(format!(
+    let claimed = object.status.as_ref().and_then(|status| status.digest.as_deref());
+    let Some(claimed) = claimed else {
+        return Err(FailureKind::Timeout.with_message(format!(
             "the cluster has not accepted {} yet: try again in a moment; `{KUBECTL_CONFMAN} explain {0}` says why",
             object.name_any()
         )));
     };
-    let said = Digest::parse(said).map_err(|error| alarm(format!("status.digest: {error}")))?;
-    let spec = translate::request_spec(&object.spec).map_err(|error| alarm(error.to_string()))?;
-    let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| alarm(error.to_string()))?;
+    let claimed = Digest::parse(claimed).map_err(|error| integrity_error(format!("status.digest: {error}")))?;
+    let spec = translate::request_spec(&object.spec).map_err(|error| integrity_error(error.to_string()))?;
+    let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| integrity_error(error.to_string()))?;
     let cluster_id = object
         .spec
         .requested_by
         .as_ref()
         .map(|by| ClusterId::parse(&by.cluster_id));
     let Some(Ok(cluster_id)) = cluster_id else {
-        return Err(alarm("it does not say which cluster it is for".to_owned()));
+        return Err(integrity_error("it does not say which cluster it is for".to_owned()));
     };
     let changes: Vec<KeyChange> = spec.changes().collect();
     if changes.iter().any(|change| change.to_version.is_some()) {
-        return Ok(Checked::Elsewhere);
+        return Ok(DigestCheck::Unverifiable);
     }
-    let terms = translate::terms::effective(object).map_err(|error| alarm(error.to_string()))?;
+    let terms = translate::terms::effective(object).map_err(|error| integrity_error(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
         content_digest(&Content {
             cluster_id: &cluster_id,
@@ -240,18 +241,18 @@ pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Res
     };
     let checked = if let [only] = changes.as_slice() {
         // The version that it was made against is in the digest and not in the object.
-        (0..=MOST_VERSIONS)
-            .find(|version| terms.bind(digest_on(only, *version)) == said)
-            .map(Checked::Content)
+        (0..=MAX_BASE_VERSION)
+            .find(|version| terms.bind(digest_on(only, *version)) == claimed)
+            .map(DigestCheck::SingleKey)
     } else {
         let bases = object.status.as_ref().and_then(|status| status.base_versions.as_ref());
         let base_of = |change: &KeyChange| u64::try_from(*bases?.get(change.key.as_str())?).ok();
         let contents = changes
             .iter()
             .filter_map(|change| Some(digest_on(change, base_of(change)?)));
-        (terms.bind(change_set_digest(&contents.collect::<Vec<_>>())) == said).then_some(Checked::Set)
+        (terms.bind(change_set_digest(&contents.collect::<Vec<_>>())) == claimed).then_some(DigestCheck::ChangeSet)
     };
-    checked.ok_or_else(|| alarm(format!("the digest {said} is not of the change that it shows")))
+    checked.ok_or_else(|| integrity_error(format!("the digest {claimed} is not of the change that it shows")))
 }
 
 /// Ada's request for `payments/rate-limit = 1000` with this status, and its namespace.
@@ -269,7 +270,7 @@ pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigName
 }
 
 /// Why a request goes no further, with everything that the schema does not allow.
-pub(crate) fn why_stalled(status: &PublishRequestStatus) -> Option<String> {
+pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
     let mut conditions = status.conditions.iter();
     let stalled = conditions.find(|condition| condition.type_ == "Stalled" && condition.status == "True")?;
     let violations = status.violations.iter();
@@ -278,7 +279,7 @@ pub(crate) fn why_stalled(status: &PublishRequestStatus) -> Option<String> {
 }
 
 /// `; can be given by …`.
-pub(crate) fn who_can_approve(status: &PublishRequestStatus) -> String {
+pub(crate) fn approvers_clause(status: &PublishRequestStatus) -> String {
     let eligible = match status.eligible_approvers.as_slice() {
         [] => String::new(),
         subjects => format!("; {} can approve", subjects.join(", ")),
@@ -297,13 +298,13 @@ pub(crate) fn admin_clause(needs_admin: bool) -> String {
 
 /// The old and new effective values of the keys that involve inheritance; empty if there are none.
 pub(crate) fn effective_text(lines: &[String]) -> String {
-    labelled([("Effective", lines.join("\n"))])
+    format_fields([("Effective", lines.join("\n"))])
 }
 
 /// Writes [`effective_text`] to standard error.
-pub(crate) fn tell_effective(lines: &[String]) {
+pub(crate) fn print_effective(lines: &[String]) {
     if !lines.is_empty() {
-        tell(effective_text(lines).trim_end());
+        print_notice(effective_text(lines).trim_end());
     }
 }
 
@@ -330,33 +331,36 @@ mod tests {
     }
 
     #[test]
-    fn a_status_cannot_hide_the_undo_window_that_is_approved() {
+    fn status_hiding_undo_window_fails_digest_check() {
         let terms: Terms = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
         let bound = terms.bind(Digest::parse(&digest("1000", 0)).expect("a digest"));
         let checked = |window: Option<&str>| {
             let (request, namespace) = example(&json!({"digest": bound, "undoWindow": window}));
-            check(&request, &namespace).map_err(|failure| failure.kind)
+            verify_digest(&request, &namespace).map_err(|failure| failure.kind)
         };
-        assert_eq!(checked(Some("1h")), Ok(Checked::Content(0)));
-        assert_eq!(checked(None), Err(Kind::Alarm));
+        assert_eq!(checked(Some("1h")), Ok(DigestCheck::SingleKey(0)));
+        assert_eq!(checked(None), Err(FailureKind::Integrity));
     }
 
     #[test]
-    fn a_digest_is_believed_only_if_it_is_of_what_is_shown() {
+    fn digest_must_match_displayed_content() {
         let checked = |digest: String| {
             let (request, namespace) = example(&json!({"state": "PendingReview", "digest": digest}));
-            check(&request, &namespace)
+            verify_digest(&request, &namespace)
         };
-        assert_eq!(checked(digest("1000", 0)), Ok(Checked::Content(0)));
-        assert_eq!(checked(digest("1000", 37)), Ok(Checked::Content(37)));
+        assert_eq!(checked(digest("1000", 0)), Ok(DigestCheck::SingleKey(0)));
+        assert_eq!(checked(digest("1000", 37)), Ok(DigestCheck::SingleKey(37)));
         let alarm = checked(digest("9999", 37)).expect_err("another value");
-        assert_eq!(alarm.kind, Kind::Alarm);
+        assert_eq!(alarm.kind, FailureKind::Integrity);
         assert!(
             alarm.message.contains("is not of the change that it shows"),
             "{}",
             alarm.message
         );
         let (early, namespace) = example(&json!({}));
-        assert_eq!(check(&early, &namespace).expect_err("no digest").kind, Kind::Unfinished);
+        assert_eq!(
+            verify_digest(&early, &namespace).expect_err("no digest").kind,
+            FailureKind::Timeout
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use anstyle::{AnsiColor, Style};
 
-use crate::text::plain;
+use crate::text::sanitize;
 
 /// What is as it should be.
 pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
@@ -14,11 +14,11 @@ pub(crate) const WAITING: Style = AnsiColor::Yellow.on_default();
 /// What went wrong, or is taken away.
 pub(crate) const BAD: Style = AnsiColor::Red.on_default();
 /// What matters less.
-pub(crate) const QUIET: Style = Style::new().dimmed();
+pub(crate) const DIM: Style = Style::new().dimmed();
 /// What matters most.
-pub(crate) const STRONG: Style = Style::new().bold();
+pub(crate) const BOLD: Style = Style::new().bold();
 
-const GAP: &str = "   ";
+const COLUMN_GAP: &str = "   ";
 
 /// One cell.
 pub(crate) struct Cell {
@@ -35,7 +35,7 @@ impl Cell {
     /// In a style.
     pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Self {
         Self {
-            text: plain(text.as_ref()).replace(['\n', '\t'], " "),
+            text: sanitize(text.as_ref()).replace(['\n', '\t'], " "),
             style,
         }
     }
@@ -55,14 +55,14 @@ pub(crate) struct Table {
 impl Table {
     /// With its headings.
     pub(crate) fn new(headings: &[&str]) -> Self {
-        let headings = headings.iter().map(|heading| Cell::styled(heading, STRONG));
+        let headings = headings.iter().map(|heading| Cell::styled(heading, BOLD));
         Self {
             rows: vec![headings.collect()],
         }
     }
 
     /// One row more.
-    pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
+    pub(crate) fn add_row(&mut self, cells: impl IntoIterator<Item = Cell>) {
         self.rows.push(cells.into_iter().collect());
     }
 }
@@ -81,7 +81,7 @@ impl fmt::Display for Table {
                 write!(formatter, "{style}{text}{style:#}")?;
                 if column < last {
                     let padding = widths[column] - text.chars().count();
-                    write!(formatter, "{:padding$}{GAP}", "")?;
+                    write!(formatter, "{:padding$}{COLUMN_GAP}", "")?;
                 }
             }
             writeln!(formatter)?;

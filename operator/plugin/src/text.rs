@@ -4,23 +4,23 @@ use confman_translate::text::escape_unprintable;
 use jiff::Timestamp;
 
 /// `text` without anything that a terminal would obey instead of show, or that nobody sees: others wrote it.
-pub(crate) fn plain(text: &str) -> String {
+pub(crate) fn sanitize(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(escape_unprintable).collect();
     lines.join("\n")
 }
 
 /// The first line of `text`, at most `most` characters of it.
-pub(crate) fn excerpt(text: &str, most: usize) -> String {
+pub(crate) fn excerpt(text: &str, max_chars: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
-    if line.chars().count() <= most && text.lines().count() <= 1 {
+    if line.chars().count() <= max_chars && text.lines().count() <= 1 {
         return line.to_owned();
     }
-    let begin: String = line.chars().take(most.saturating_sub(1)).collect();
+    let begin: String = line.chars().take(max_chars.saturating_sub(1)).collect();
     format!("{begin}…")
 }
 
 /// How long ago `then` was, in one unit, as kubectl says it.
-pub(crate) fn age(now: Timestamp, then: Timestamp) -> String {
+pub(crate) fn format_age(now: Timestamp, then: Timestamp) -> String {
     let seconds = now.as_second().saturating_sub(then.as_second()).max(0);
     match seconds {
         0..=119 => format!("{seconds}s"),
@@ -31,7 +31,7 @@ pub(crate) fn age(now: Timestamp, then: Timestamp) -> String {
 }
 
 /// A number of bytes in the largest unit that leaves a whole number before the point.
-pub(crate) fn bytes(count: u64) -> String {
+pub(crate) fn format_bytes(count: u64) -> String {
     let units = ["B", "KiB", "MiB", "GiB", "TiB"];
     let power = (0..units.len() - 1)
         .take_while(|power| count >> (10 * (power + 1)) > 0)
@@ -48,25 +48,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_terminal_would_obey_is_shown_and_lines_stay() {
-        assert_eq!(plain("ok\u{1b}[2K\rgone"), "ok\\u{1b}[2K\\rgone");
-        assert_eq!(plain("a:\n\tb\u{e0020}\n"), "a:\n\tb\\u{e0020}\n");
+    fn sanitize_escapes_control_characters_and_keeps_newlines() {
+        assert_eq!(sanitize("ok\u{1b}[2K\rgone"), "ok\\u{1b}[2K\\rgone");
+        assert_eq!(sanitize("a:\n\tb\u{e0020}\n"), "a:\n\tb\\u{e0020}\n");
     }
 
     #[test]
-    fn ages_and_sizes_are_short() {
+    fn ages_and_sizes_use_one_unit() {
         let then = |seconds| Timestamp::from_second(seconds).expect("a time");
-        let ages: Vec<_> = [5, 119, 120, 7_200, 172_800].map(|now| age(then(now), then(0))).into();
+        let ages: Vec<_> = [5, 119, 120, 7_200, 172_800]
+            .map(|now| format_age(then(now), then(0)))
+            .into();
         assert_eq!(ages, ["5s", "119s", "2m", "2h", "2d"]);
-        assert_eq!(age(then(0), then(9)), "0s");
+        assert_eq!(format_age(then(0), then(9)), "0s");
         assert_eq!(
-            [0, 1_023, 1_024, 1_610_612_736].map(bytes),
+            [0, 1_023, 1_024, 1_610_612_736].map(format_bytes),
             ["0 B", "1023 B", "1.0 KiB", "1.5 GiB"]
         );
     }
 
     #[test]
-    fn an_excerpt_says_that_it_is_one() {
+    fn truncated_excerpt_ends_with_ellipsis() {
         assert_eq!(excerpt("short", 5), "short");
         assert_eq!(excerpt("longer", 5), "long…");
         assert_eq!(excerpt("two\nlines", 9), "two…");

@@ -12,18 +12,18 @@ use confman_translate as translate;
 use serde_json::{Value, json};
 
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
-use crate::infer::{Inference, Said};
-use crate::output::tell;
-use crate::place::Place;
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::failure::{Failure, FailureKind};
+use crate::infer::{Inference, ValueTypeFlags};
+use crate::location::ConfigLocation;
+use crate::output::print_notice;
+use crate::suggestion::KUBECTL_CONFMAN;
 use crate::terms::TermOptions;
-use crate::text::plain;
+use crate::text::sanitize;
 use crate::{candidates, files};
 
 /// What is to be published.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct Change {
+pub(crate) struct ChangeArgs {
     /// The key.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     pub(crate) key: String,
@@ -34,17 +34,17 @@ pub(crate) struct Change {
     #[arg(short, long, conflicts_with = "value")]
     file: Option<PathBuf>,
     #[command(flatten)]
-    said: Said,
+    said: ValueTypeFlags,
     /// Delete the key.
     #[arg(long, conflicts_with_all = ["value", "file", "said"])]
     delete: bool,
     #[command(flatten)]
-    pub(crate) about: About,
+    pub(crate) about: RequestArgs,
 }
 
 /// What is said about a change.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct About {
+pub(crate) struct RequestArgs {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
     #[arg(short, long)]
     pub(crate) reason: Option<String>,
@@ -58,63 +58,63 @@ pub(crate) struct About {
     pub(crate) terms: TermOptions,
 }
 
-impl Change {
+impl ChangeArgs {
     /// The request for it; Kubernetes is only asked where the key is named by its whole path.
-    pub(crate) async fn request(&self, options: &Options) -> Result<PublishRequest, Failure> {
+    pub(crate) async fn build_request(&self, options: &Options) -> Result<PublishRequest, Failure> {
         let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
             Some((object, key)) => (object.to_owned(), key.to_owned()),
-            None => declared(&Place::find(&Connection::open(options)?, &self.key).await?)?,
+            None => object_and_key(&ConfigLocation::find(&Connection::open(options)?, &self.key).await?)?,
         };
-        let mut spec = match self.value(true)? {
+        let mut spec = match self.read_value(true)? {
             None => json!({"operation": "Delete"}),
             Some(value) => {
-                let mut spec = content(&value);
+                let mut spec = value_field(&value);
                 spec["operation"] = json!("Put");
                 spec
             }
         };
         spec["namespaceRef"] = json!({"name": object});
         spec["key"] = json!(key);
-        self.about.request(spec)
+        self.about.build_request(spec)
     }
 
-    /// The new value; none for a deletion. Prints the warnings, also about a credential if the request `is_shown` with its value.
-    pub(crate) fn value(&self, is_shown: bool) -> Result<Option<ConfigValue>, Failure> {
+    /// The new value; none for a deletion. Prints the warnings, also about a credential if the request `is_effective_in_any` with its value.
+    pub(crate) fn read_value(&self, is_inline: bool) -> Result<Option<ConfigValue>, Failure> {
         let bytes = match (&self.value, &self.file) {
             _ if self.delete => return Ok(None),
             (Some(value), _) => value.clone().into_bytes(),
             (None, Some(file)) => files::read(file, u64::MAX)?,
-            (None, None) => return Err(Kind::Usage.because("give a value, or a file with --file")),
+            (None, None) => return Err(FailureKind::Usage.with_message("give a value, or a file with --file")),
         };
         let file = self.file.as_ref().map(|file| file.display().to_string());
         let mut inference = Inference {
-            said: self.said,
+            flags: self.said,
             file: file.as_deref(),
             warnings: Vec::new(),
         };
-        let value = inference.value(&bytes)?;
+        let value = inference.infer(&bytes)?;
         let name = self.key.rsplit('/').next().unwrap_or_default();
-        let text = std::str::from_utf8(&bytes).ok().filter(|_| is_shown);
+        let text = std::str::from_utf8(&bytes).ok().filter(|_| is_inline);
         if let Some(line) = text.and_then(|text| find_credential(name, text)) {
             let advice = "--secret-ref, or --draft with a sensitive key, keeps it out of the request";
             inference.warn(Some(line), &format!("the value looks like a credential; {advice}"));
         }
         for warning in inference.warnings {
-            tell(&plain(&warning));
+            print_notice(&sanitize(&warning));
         }
         Ok(Some(value))
     }
 }
 
 /// The field of a change that holds `value` exactly.
-pub(crate) fn content(value: &ConfigValue) -> Value {
+pub(crate) fn value_field(value: &ConfigValue) -> Value {
     let json = to_json(value);
     match value.value_type() {
         ValueType::Binary => json!({"binary": json}),
         ValueType::SecretRef => json!({"secretRef": json}),
         ValueType::String => json!({"text": json}),
-        ValueType::Number | ValueType::Boolean | ValueType::Json if is_kept_by_kubernetes(&json) => {
+        ValueType::Number | ValueType::Boolean | ValueType::Json if survives_kubectl(&json) => {
             json!({"value": json})
         }
         ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
@@ -124,27 +124,27 @@ pub(crate) fn content(value: &ConfigValue) -> Value {
 }
 
 /// Whether a value can be a field of an object: kubectl drops nulls, and may round large numbers.
-pub(crate) fn is_kept_by_kubernetes(value: &Value) -> bool {
+pub(crate) fn survives_kubectl(value: &Value) -> bool {
     !translate::config_set::has_null(value) && !translate::has_large_number(value)
 }
 
 /// The `ConfigNamespace` that declares the namespace of a key, and the key.
-pub(crate) fn declared(place: &Place) -> Result<(String, String), Failure> {
-    let key = place.key()?.to_string();
-    let Some((object, _)) = &place.object else {
-        return Err(Kind::NotFound.because(format!(
+pub(crate) fn object_and_key(location: &ConfigLocation) -> Result<(String, String), Failure> {
+    let key = location.key()?.to_string();
+    let Some((object, _)) = &location.object else {
+        return Err(FailureKind::NotFound.with_message(format!(
             "{}: no ConfigNamespace in this Kubernetes namespace declares {}, so no request can be submitted here.\n\
              `{KUBECTL_CONFMAN} status` lists those that are; -n chooses another Kubernetes namespace",
-            place.path(),
-            place.namespace
+            location.path(),
+            location.namespace
         )));
     };
     Ok((object.clone(), key))
 }
 
-impl About {
+impl RequestArgs {
     /// The request with this spec, named by its content: the same change has the same name, and another change another one.
-    pub(crate) fn request(&self, mut spec: Value) -> Result<PublishRequest, Failure> {
+    pub(crate) fn build_request(&self, mut spec: Value) -> Result<PublishRequest, Failure> {
         if let Some(reason) = &self.reason {
             spec["reason"] = json!(reason);
         }
@@ -156,11 +156,12 @@ impl About {
         }
         self.terms.add_to(&mut spec);
         let spec: PublishRequestSpec = serde_json::from_value(spec)
-            .map_err(|error| Kind::Usage.because(format!("the request is not valid: {error}")))?;
-        let content = translate::request_spec(&spec).map_err(|error| Kind::Usage.because(error.to_string()))?;
+            .map_err(|error| FailureKind::Usage.with_message(format!("the request is not valid: {error}")))?;
+        let content =
+            translate::request_spec(&spec).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
         let name = format!(
             "{}{}",
-            prefix(if content.is_set() {
+            name_prefix(if content.is_set() {
                 &spec.namespace_ref.name
             } else {
                 content.key.as_str()
@@ -172,7 +173,7 @@ impl About {
 }
 
 /// A key as the beginning of an object's name, which has lower-case letters, digits and `-` only.
-fn prefix(key: &str) -> String {
+fn name_prefix(key: &str) -> String {
     let allowed = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
     let name: String = key.to_ascii_lowercase().chars().take(63).map(allowed).collect();
     match name.trim_matches('-') {
@@ -186,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_kubectl_would_alter_is_json_text() {
+    fn values_altered_by_kubectl_use_json_text() {
         for (value, field) in [
             ("[1]", r#"{"value":[1]}"#),
             ("\"1\"", r#"{"text":"1"}"#),
@@ -194,32 +195,37 @@ mod tests {
             (r#"{"a":null}"#, r#"{"json":"{\"a\":null}"}"#),
         ] {
             assert_eq!(
-                content(&ConfigValue::from_json_text(value).expect("JSON")).to_string(),
+                value_field(&ConfigValue::from_json_text(value).expect("JSON")).to_string(),
                 field
             );
         }
     }
 
-    fn name(key: &str, value: i64, reason: Option<&str>) -> String {
-        let about = About {
+    fn request_name(key: &str, value: i64, reason: Option<&str>) -> String {
+        let about = RequestArgs {
             reason: reason.map(str::to_owned),
-            ..About::default()
+            ..RequestArgs::default()
         };
         let spec = json!({"namespaceRef": {"name": "payments"}, "key": key, "operation": "Put", "value": value});
-        about.request(spec).expect("a request").metadata.name.expect("a name")
+        about
+            .build_request(spec)
+            .expect("a request")
+            .metadata
+            .name
+            .expect("a name")
     }
 
     #[test]
-    fn a_request_is_named_by_its_key_and_content() {
-        let named = name("rate-limit", 1000, None);
-        assert_eq!(named, name("rate-limit", 1000, None));
+    fn request_name_derives_from_key_and_content() {
+        let named = request_name("rate-limit", 1000, None);
+        assert_eq!(named, request_name("rate-limit", 1000, None));
         assert!(
             named.starts_with("rate-limit-") && named.len() == "rate-limit-".len() + 8,
             "{named}"
         );
-        assert_ne!(named, name("rate-limit", 2000, None));
+        assert_ne!(named, request_name("rate-limit", 2000, None));
         // The spec of an object cannot be changed: another reason is another object.
-        assert_ne!(named, name("rate-limit", 1000, Some("launch")));
-        assert!(name("_DB.Url", 1, None).starts_with("db-url-"));
+        assert_ne!(named, request_name("rate-limit", 1000, Some("launch")));
+        assert!(request_name("_DB.Url", 1, None).starts_with("db-url-"));
     }
 }

@@ -11,36 +11,39 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::{Nodes, all};
-use crate::output::tell;
-use crate::place::Place;
-use crate::value::{About, content};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::output::print_notice;
+use crate::value::{RequestArgs, value_field};
 
 /// The effective values of one namespace.
-pub(crate) struct View {
+pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
     /// Name of its `ConfigNamespace`, if this Kubernetes namespace has one.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
     /// The nodes that it was read from.
-    pub(crate) nodes: Nodes,
+    pub(crate) nodes: NodeConnection,
 }
 
-impl View {
+impl EffectiveView {
     /// Of the namespace with this object name or path.
     pub(crate) async fn read(connection: &Connection, name: &str) -> Result<Self, Failure> {
-        let place = Place::find(connection, name).await?;
-        let (path, object) = match place.key {
-            Some(_) => (place.as_namespace()?, None),
-            None => (place.namespace.clone(), place.object.clone().map(|(name, _)| name)),
+        let location = ConfigLocation::find(connection, name).await?;
+        let (path, object) = match location.key {
+            Some(_) => (location.as_namespace()?, None),
+            None => (
+                location.namespace.clone(),
+                location.object.clone().map(|(name, _)| name),
+            ),
         };
-        let read = async { Self::of_nodes(&Nodes::at(connection, &place).await?, path).await };
+        let read = async { Self::from_nodes(&NodeConnection::for_location(connection, &location).await?, path).await };
         match read.await {
             Ok(view) => Ok(Self { object, ..view }),
             Err(mut failure) => {
                 if let Some(name) = object {
-                    failure.message.extend(why_not_ready(connection, &name).await);
+                    failure.message.extend(not_ready_note(connection, &name).await);
                 }
                 Err(failure)
             }
@@ -48,9 +51,9 @@ impl View {
     }
 
     /// Of the namespace at `path`, without Kubernetes.
-    pub(crate) async fn of_nodes(nodes: &Nodes, path: NamespacePath) -> Result<Self, Failure> {
-        let values = all(async |paging| nodes.client.effective(&path, &paging).await).await;
-        let values = values.map_err(|error| nodes.failure(&format!("read {path}"), &error))?;
+    pub(crate) async fn from_nodes(nodes: &NodeConnection, path: NamespacePath) -> Result<Self, Failure> {
+        let values = collect_pages(async |paging| nodes.client.effective(&path, &paging).await).await;
+        let values = values.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
         let values = values.into_iter().map(|value| (value.key.clone(), value)).collect();
         Ok(Self {
             path,
@@ -66,14 +69,14 @@ impl View {
     }
 
     /// The values that it does not inherit.
-    pub(crate) fn own(&self) -> impl Iterator<Item = &EffectiveValueView> {
+    pub(crate) fn own_values(&self) -> impl Iterator<Item = &EffectiveValueView> {
         self.values.values().filter(|value| value.origin == self.path)
     }
 
     /// Name of its `ConfigNamespace`, which a request needs.
-    pub(crate) fn object(&self) -> Result<&str, Failure> {
+    pub(crate) fn object_name(&self) -> Result<&str, Failure> {
         self.object.as_deref().ok_or_else(|| {
-            Kind::NotFound.because(format!(
+            FailureKind::NotFound.with_message(format!(
                 "no ConfigNamespace in this Kubernetes namespace declares {}; -n chooses another",
                 self.path
             ))
@@ -81,38 +84,40 @@ impl View {
     }
 
     /// One request for `changes`, where no value is a deletion. It is refused if one of the keys has changed since it was read.
-    pub(crate) async fn request(
+    pub(crate) async fn build_request(
         &self,
         connection: &Connection,
         changes: &BTreeMap<ConfigKey, Option<ConfigValue>>,
-        about: &About,
+        request_args: &RequestArgs,
     ) -> Result<PublishRequest, Failure> {
-        let object = self.object()?;
+        let object = self.object_name()?;
         // Only a hint, so a caller who may not list them goes on.
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
             let listed = config_set::desired_values(&set.spec).unwrap_or_default();
             if let Some(key) = changes.keys().find(|key| listed.contains_key(*key)) {
                 let name = set.name_any();
-                tell(&format!(
+                print_notice(&format!(
                     "warning: ConfigSet {name} lists {key}, and will show Drifted until it has the new value"
                 ));
             }
         }
         let change = |(key, value): (&ConfigKey, &Option<ConfigValue>)| {
             let live = self.own_value(key);
-            let mut change = value.as_ref().map_or_else(|| json!({"operation": "Delete"}), content);
+            let mut change = value
+                .as_ref()
+                .map_or_else(|| json!({"operation": "Delete"}), value_field);
             change["key"] = json!(key);
             change["expectedVersion"] = json!(live.map_or(0, |live| live.version));
             change
         };
         let changes: Vec<Value> = changes.iter().map(change).collect();
-        about.request(json!({"namespaceRef": {"name": object}, "changes": changes}))
+        request_args.build_request(json!({"namespaceRef": {"name": object}, "changes": changes}))
     }
 }
 
 /// A line to add to a failure, if the `ConfigNamespace` says why it is not ready.
-async fn why_not_ready(connection: &Connection, name: &str) -> Option<String> {
+async fn not_ready_note(connection: &Connection, name: &str) -> Option<String> {
     let namespaces = connection.list::<ConfigNamespace>().await.ok()?;
     let status = namespaces
         .into_iter()

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// <https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest/>
 #[test]
-fn the_manifest_is_one_that_krew_takes() {
+fn krew_manifest_is_valid() {
     let manifest: Value = serde_yaml::from_str(include_str!("../krew.yaml")).expect("it is YAML");
     assert_eq!(manifest["apiVersion"], "krew.googlecontainertools.github.com/v1alpha2");
     assert_eq!(manifest["kind"], "Plugin");
@@ -20,7 +20,7 @@ fn the_manifest_is_one_that_krew_takes() {
 }
 
 #[test]
-fn no_download_points_at_the_domain_of_the_api_group() {
+fn downloads_do_not_use_api_group_domain() {
     for file in [include_str!("../krew.yaml"), include_str!("../../../e2e/scripts/dist")] {
         assert!(!file.contains("confman.io"), "the project does not own it: {file}");
     }
@@ -29,13 +29,13 @@ fn no_download_points_at_the_domain_of_the_api_group() {
 /// kubectl runs `kubectl_complete-confman WORD… LAST` and reads a candidate a line, and last what the shell should do.
 #[test]
 fn kubectl_completes_commands_and_options() {
-    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("completion");
-    std::fs::create_dir_all(&folder).expect("a folder can be made");
-    let program = folder.join("kubectl_complete-confman");
-    let _ = std::fs::remove_file(&program);
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kubectl-confman"), &program).expect("a link can be made");
+    let directory = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("completion");
+    std::fs::create_dir_all(&directory).expect("a folder can be made");
+    let binary = directory.join("kubectl_complete-confman");
+    let _ = std::fs::remove_file(&binary);
+    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kubectl-confman"), &binary).expect("a link can be made");
     let complete = |words: &[&str]| {
-        let output = Command::new(&program).args(words).output().expect("it can be run");
+        let output = Command::new(&binary).args(words).output().expect("it can be run");
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).expect("text")
     };
@@ -55,7 +55,7 @@ fn kubectl_completes_commands_and_options() {
 
 /// A manifest for Git is made where there is no Kubernetes.
 #[test]
-fn a_manifest_is_rendered_without_a_cluster() {
+fn render_works_without_cluster() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-confman"));
     let words = [
         "render",
@@ -76,7 +76,7 @@ fn a_manifest_is_rendered_without_a_cluster() {
 }
 
 #[test]
-fn a_mounted_config_map_is_rendered_as_a_config_set_with_block_scalars() {
+fn mounted_config_map_renders_with_block_scalars() {
     let volume = tempfile::tempdir().expect("a temporary folder");
     let (path, link) = (|name: &str| volume.path().join(name), std::os::unix::fs::symlink);
     std::fs::create_dir(path("..2026")).expect("a folder can be made");

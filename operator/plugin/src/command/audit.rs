@@ -9,10 +9,10 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::place::Place;
-use crate::table::{Cell, GOOD, QUIET, Table};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
+use crate::table::{Cell, DIM, GOOD, Table};
 use crate::text::excerpt;
 
 /// Of what.
@@ -31,27 +31,29 @@ pub(crate) struct Audit {
 
 /// Shows or verifies it.
 pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Failure> {
-    let place = Place::find_or_all(connection, args.place.as_deref()).await?;
-    let nodes = Nodes::at(connection, &place).await?;
+    let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
     if args.verify {
-        return verify(connection, &nodes, &place).await;
+        return verify(connection, &nodes, &location).await;
     }
     let limit = usize::from(args.limit);
-    let mut events = newest(&nodes, &place.namespace, place.key.as_ref(), limit).await?;
-    if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &place.key, place.as_namespace()) {
+    let mut events = newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
+    if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &location.key, location.as_namespace()) {
         // What looks like a key may be a namespace that no object here declares; where it is neither, the nodes say so.
-        events = newest(&nodes, &namespace, None, limit).await?;
+        events = newest_events(&nodes, &namespace, None, limit).await?;
     }
     if events.is_empty() {
-        return Err(Kind::NotFound.because(format!("there is no event of {} that you may see", place.path())));
+        return Err(
+            FailureKind::NotFound.with_message(format!("there is no event of {} that you may see", location.path()))
+        );
     }
     let wide = connection.options.output.is_wide();
     connection.print(&json!({"items": events}), || table(&events, wide))
 }
 
 /// The newest events of a namespace with everything below it, or of one key.
-async fn newest(
-    nodes: &Nodes,
+async fn newest_events(
+    nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: Option<&ConfigKey>,
     limit: usize,
@@ -75,7 +77,7 @@ async fn newest(
             Some(key) => namespace.join(key),
             None => namespace.to_string(),
         };
-        let page = page.map_err(|error| nodes.failure(&format!("read the audit log of {}", what()), &error))?;
+        let page = page.map_err(|error| nodes.to_failure(&format!("read the audit log of {}", what()), &error))?;
         paging = page.next_page();
         events.extend(page.items);
     }
@@ -84,40 +86,45 @@ async fn newest(
 }
 
 /// Walks the trail here, on the caller's machine: a node that lies about it would have to break SHA-256.
-async fn verify(connection: &Connection, nodes: &Nodes, place: &Place) -> Result<(), Failure> {
+async fn verify(connection: &Connection, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = "read the audit log";
     let export = nodes
         .client
-        .export_audit(&place.namespace, &AuditQuery::default())
+        .export_audit(&location.namespace, &AuditQuery::default())
         .await;
-    let mut export = export.map_err(|error| nodes.failure(what, &error))?;
+    let mut export = export.map_err(|error| nodes.to_failure(what, &error))?;
     let mut chain = Chain::default();
-    let broken =
-        |error: &dyn std::error::Error| Kind::Alarm.because(format!("the audit log failed verification: {error}"));
-    while let Some(line) = export.next_line().await.map_err(|error| nodes.failure(what, &error))? {
+    let broken = |error: &dyn std::error::Error| {
+        FailureKind::Integrity.with_message(format!("the audit log failed verification: {error}"))
+    };
+    while let Some(line) = export
+        .next_line()
+        .await
+        .map_err(|error| nodes.to_failure(what, &error))?
+    {
         match line {
             AuditLine::Begin(_) => {}
             AuditLine::Event(event) => chain.push(&event).map_err(|error| broken(&error))?,
             AuditLine::Hidden(stub) => chain.push_hidden(&stub).map_err(|error| broken(&error))?,
-            AuditLine::End(end) => return conclude(connection, &chain, &end),
+            AuditLine::End(end) => return check_chain_end(connection, &chain, &end),
         }
     }
-    Err(Kind::Fault.because("the audit log download was interrupted: try again"))
+    Err(FailureKind::Runtime.with_message("the audit log download was interrupted: try again"))
 }
 
-fn conclude(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<(), Failure> {
+fn check_chain_end(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<(), Failure> {
     if (chain.count(), chain.hash()) != (end.count, end.hash) {
         let message = format!(
             "the audit log ends after {} events, the cluster has {}",
             chain.count(),
             end.count
         );
-        return Err(Kind::Alarm.because(message));
+        return Err(FailureKind::Integrity.with_message(message));
     }
     connection.print(end, || {
         format!(
             "{GOOD}The audit log is intact:{GOOD:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
-             {QUIET}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{QUIET:#}\n",
+             {DIM}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{DIM:#}\n",
             end.count, end.hidden, end.hash
         )
     })
@@ -129,14 +136,14 @@ fn table(events: &[AuditEventView], wide: bool) -> String {
     let mut table = Table::new(&headings);
     for AuditEventView(event) in events {
         let resource = &event.resource;
-        let place = resource.key.as_ref().map(|key| resource.namespace.join(key));
+        let location = resource.key.as_ref().map(|key| resource.namespace.join(key));
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let action = serde_json::to_value(event.action).unwrap_or_default();
         let mut row: Vec<Cell> = vec![
-            Cell::styled(event.time.to_string(), QUIET),
+            Cell::styled(event.time.to_string(), DIM),
             action.as_str().unwrap_or_default().into(),
             event.actor.principal.to_string().into(),
-            place.unwrap_or_else(|| resource.namespace.to_string()).into(),
+            location.unwrap_or_else(|| resource.namespace.to_string()).into(),
             Cell::optional(version),
             excerpt(event.comment.as_deref().unwrap_or_default(), 50).into(),
         ];
@@ -144,7 +151,7 @@ fn table(events: &[AuditEventView], wide: bool) -> String {
             let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
             row.extend([Cell::optional(request), event.id.as_str().into()]);
         }
-        table.row(row);
+        table.add_row(row);
     }
     table.to_string()
 }

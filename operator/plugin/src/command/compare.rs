@@ -7,10 +7,10 @@ use confman_translate::changes;
 use serde_json::json;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::value_of;
-use crate::request::diff_lines;
-use crate::view::View;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::parse_value;
+use crate::request::colorize_diff;
+use crate::view::EffectiveView;
 
 /// Which namespaces.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,14 +27,14 @@ pub(crate) struct Compare {
 /// Shows the differences; of sensitive values only that there is one.
 pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), Failure> {
     let (first, second) = (
-        View::read(connection, &args.a).await?,
-        View::read(connection, &args.b).await?,
+        EffectiveView::read(connection, &args.a).await?,
+        EffectiveView::read(connection, &args.b).await?,
     );
     let keys: BTreeSet<_> = first.values.keys().chain(second.values.keys()).collect();
     let (mut items, mut lines) = (Vec::new(), vec![format!("--- {}\n+++ {}\n", first.path, second.path)]);
     for key in keys {
         let sides = [first.values.get(key), second.values.get(key)];
-        let [before, after] = sides.map(|side| side.map(|it| value_of(it.value.get(), it.value_type)).transpose());
+        let [before, after] = sides.map(|side| side.map(|it| parse_value(it.value.get(), it.value_type)).transpose());
         let (before, after) = (before?, after?);
         if before == after {
             continue;
@@ -45,21 +45,21 @@ pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), F
         } else {
             changes::render_between(before.as_ref(), after.as_ref())
         };
-        let shown = |side: Option<&EffectiveValueView>| {
+        let to_json = |side: Option<&EffectiveValueView>| {
             side.map(
                 |it| json!({"origin": it.origin, "version": it.version, "value": (!is_sensitive).then_some(&it.value)}),
             )
         };
-        let [a, b] = sides.map(shown);
+        let [a, b] = sides.map(to_json);
         items.push(json!({"key": key, "a": a, "b": b, "sensitive": is_sensitive}));
         lines.push(format!("@ {key}\n{diff}"));
     }
     connection.print(&json!({"items": items}), || match items.len() {
         0 => format!("{} and {} see the same values.\n", first.path, second.path),
-        _ => diff_lines(&lines.concat()),
+        _ => colorize_diff(&lines.concat()),
     })?;
     if args.exit_code && !items.is_empty() {
-        return Err(Kind::Differs.because(""));
+        return Err(FailureKind::DiffFound.with_message(""));
     }
     Ok(())
 }

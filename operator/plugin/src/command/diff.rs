@@ -10,19 +10,19 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::difference::{Difference, unified};
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
+use crate::difference::{RequestDiff, format_unified};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
 use crate::output::Format;
-use crate::place::Place;
-use crate::request::diff_lines;
-use crate::suggested::{KUBECTL_CONFMAN, quoted};
+use crate::request::colorize_diff;
+use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Of what.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Diff {
     /// Name of a publish request, or a key.
-    #[arg(value_name = "REQUEST|KEY", add = ArgValueCandidates::new(candidates::requests), required_unless_present = "filename")]
+    #[arg(value_name = "REQUEST|KEY", add = ArgValueCandidates::new(candidates::open_requests), required_unless_present = "filename")]
     what: Option<String>,
     /// Check the `ConfigSet`s and `PublishRequest`s in a file or directory against the live values; - for standard
     /// input. Exits with 3 if one would be rejected.
@@ -46,19 +46,27 @@ impl Diff {
     }
 }
 
-async fn of_files(connection: &Connection, args: &Diff) -> Result<(), Failure> {
-    let all = Box::pin(plan::plan(&connection.options, &args.filename)).await?;
-    connection.print(&json!({"items": all}), || {
+async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Failure> {
+    let plans = Box::pin(plan::plan(&connection.options, &args.filename)).await?;
+    connection.print(&json!({"items": plans}), || {
         if connection.options.output == Format::Markdown {
-            report::markdown(&all)
+            report::markdown(&plans)
         } else {
-            report::text(&all)
+            report::text(&plans)
         }
     })?;
-    match all.iter().filter(|planned| !planned.errors.is_empty()).count() {
-        0 if args.exit_code && all.iter().any(|planned| !planned.diff.is_empty()) => Err(Kind::Differs.because("")),
+    match plans
+        .iter()
+        .filter(|object_plan| !object_plan.errors.is_empty())
+        .count()
+    {
+        0 if args.exit_code && plans.iter().any(|object_plan| !object_plan.diff.is_empty()) => {
+            Err(FailureKind::DiffFound.with_message(""))
+        }
         0 => Ok(()),
-        refused => Err(Kind::Refused.because(format!("{refused} of {} objects would be refused", all.len()))),
+        rejected => {
+            Err(FailureKind::Rejected.with_message(format!("{rejected} of {} objects would be refused", plans.len())))
+        }
     }
 }
 
@@ -66,30 +74,30 @@ async fn of_files(connection: &Connection, args: &Diff) -> Result<(), Failure> {
 pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Failure> {
     let output = connection.options.output;
     let Some(what) = &args.what else {
-        return of_files(connection, args).await;
+        return diff_manifests(connection, args).await;
     };
     if !what.contains('/') {
-        let object = connection.request(what).await?;
-        let difference = Difference::of(connection, &object).await;
+        let object = connection.get_request(what).await?;
+        let difference = RequestDiff::load(connection, &object).await;
         return output.print(&json!({"diff": difference.text}), || difference.render());
     }
-    let place = Place::find(connection, what).await?;
-    let nodes = Nodes::at(connection, &place).await?;
+    let location = ConfigLocation::find(connection, what).await?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
     let versions = (args.from, args.to);
     let found = nodes
         .client
-        .version_diff(&place.namespace, place.key()?, versions)
+        .version_diff(&location.namespace, location.key()?, versions)
         .await;
-    let found = found.map_err(|error| nodes.failure(&format!("compare versions of {}", place.path()), &error))?;
+    let found = found.map_err(|error| nodes.to_failure(&format!("compare versions of {}", location.path()), &error))?;
     let found = found.ok_or_else(|| {
-        Kind::NotFound.because(format!(
+        FailureKind::NotFound.with_message(format!(
             "{} has no such versions (any more), or you may not read them: `{KUBECTL_CONFMAN} history {}` lists them",
-            place.path(),
-            quoted(&place.path())
+            location.path(),
+            shell_quote(&location.path())
         ))
     })?;
     output.print(&found, || {
-        let heading = format!("{} from version {} to {}\n", place.path(), found.from, found.to);
-        heading + &diff_lines(&unified(&found.diff))
+        let heading = format!("{} from version {} to {}\n", location.path(), found.from, found.to);
+        heading + &colorize_diff(&format_unified(&found.diff))
     })
 }

@@ -11,20 +11,20 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use confman_translate::inheritance;
 use tokio::time::{sleep, timeout};
 
-use super::submit::{Submit, Until, Wait};
+use super::submit::{Submit, WaitArgs, WaitUntil};
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::output::{Progress, tell};
-use crate::place::Place;
-use crate::request::tell_effective;
-use crate::text::plain;
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
+use crate::output::{Progress, print_notice};
+use crate::request::print_effective;
+use crate::text::sanitize;
 use crate::{credential, draft, warnings};
 
 /// How long Kubernetes has to say whether it knows the target.
-const PROBE: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often `--wait` reads the request.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a command is about.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +32,7 @@ pub(super) enum Target<'a> {
     /// A namespace to import or export.
     Namespace(&'a str),
     /// A key, or a namespace to read.
-    Place(&'a str),
+    Location(&'a str),
     /// A request.
     Request(&'a str),
     /// Nothing is named.
@@ -41,16 +41,16 @@ pub(super) enum Target<'a> {
 
 /// Whether a command goes to the nodes alone. `--url` with a credential also serves commands that work through Kubernetes,
 /// so whatever Kubernetes has an object for stays there.
-pub(super) async fn is_chosen(options: &Options, target: Target<'_>) -> bool {
+pub(super) async fn should_use(options: &Options, target: Target<'_>) -> bool {
     if options.no_kubernetes {
         return true;
     }
     let names_object = match target {
-        Target::Namespace(name) | Target::Place(name) => !name.starts_with('/'),
+        Target::Namespace(name) | Target::Location(name) => !name.starts_with('/'),
         Target::Request(name) => name.contains('/'),
         Target::Any => false,
     };
-    if options.url.is_empty() || credential::given(options).is_none() || options.names_kubernetes() {
+    if options.url.is_empty() || credential::explicit(options).is_none() || options.has_kubernetes_option() {
         return false;
     }
     if matches!(target, Target::Namespace(_)) && !names_object {
@@ -62,18 +62,20 @@ pub(super) async fn is_chosen(options: &Options, target: Target<'_>) -> bool {
     if names_object {
         return false;
     }
-    if let Ok(Ok(is_known)) = timeout(PROBE, is_in_kubernetes(&connection, target)).await {
+    if let Ok(Ok(is_known)) = timeout(PROBE_TIMEOUT, is_in_kubernetes(&connection, target)).await {
         return !is_known;
     }
-    tell("Confman's objects cannot be read from Kubernetes, so only --url is used; --no-kubernetes skips this check");
+    print_notice(
+        "Confman's objects cannot be read from Kubernetes, so only --url is used; --no-kubernetes skips this check",
+    );
     true
 }
 
 async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result<bool, Failure> {
     match target {
-        Target::Place(path) => {
-            let place = Place::among(&connection.list().await?, path);
-            Ok(place.is_ok_and(|place| place.object.is_some()))
+        Target::Location(path) => {
+            let location = ConfigLocation::resolve(&connection.list().await?, path);
+            Ok(location.is_ok_and(|location| location.object.is_some()))
         }
         Target::Request(name) => {
             let requests = connection.list::<PublishRequest>().await?;
@@ -91,22 +93,24 @@ async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result
 }
 
 /// A key or a namespace by its whole path.
-pub(super) fn place(text: &str) -> Result<Place, Failure> {
+pub(super) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
     if !text.starts_with('/') {
-        return Err(Kind::Usage.because(format!("without Kubernetes, give the whole path, such as /{text}")));
+        return Err(
+            FailureKind::Usage.with_message(format!("without Kubernetes, give the whole path, such as /{text}"))
+        );
     }
-    Place::among(&[], text)
+    ConfigLocation::resolve(&[], text)
 }
 
 /// A namespace by its whole path.
-pub(super) fn namespace(text: &str) -> Result<NamespacePath, Failure> {
-    place(text)?.as_namespace()
+pub(super) fn parse_namespace(text: &str) -> Result<NamespacePath, Failure> {
+    parse_location(text)?.as_namespace()
 }
 
 /// Refuses to wait for what only Kubernetes knows.
-pub(super) fn check_wait(wait: Wait) -> Result<(), Failure> {
-    if wait.wait == Some(Until::Delivered) {
-        return Err(Kind::Usage.because(
+pub(super) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
+    if wait.wait == Some(WaitUntil::Delivered) {
+        return Err(FailureKind::Usage.with_message(
             "--wait=delivered reads the rollout from Kubernetes, and this request would go to --url alone; nothing was \
              submitted.\nUse --wait to wait until it is published",
         ));
@@ -117,63 +121,64 @@ pub(super) fn check_wait(wait: Wait) -> Result<(), Failure> {
 /// Submits the change of one key.
 pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failure> {
     check_wait(args.wait)?;
-    let (place, about) = (place(&args.change.key)?, &args.change.about);
-    if let Some(name) = about.on_behalf_of.iter().find(|name| !name.contains(':')) {
-        return Err(Kind::Usage.because(format!(
+    let (location, request_args) = (parse_location(&args.change.key)?, &args.change.about);
+    if let Some(name) = request_args.on_behalf_of.iter().find(|name| !name.contains(':')) {
+        return Err(FailureKind::Usage.with_message(format!(
             "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
         )));
     }
-    let (value, nodes) = (args.change.value(!args.draft)?, Nodes::direct(options)?);
-    let change = KeyChangeBody::put_or_delete(place.key()?.clone(), value.as_ref());
+    let (value, nodes) = (args.change.read_value(!args.draft)?, NodeConnection::direct(options)?);
+    let change = KeyChangeBody::put_or_delete(location.key()?.clone(), value.as_ref());
     let mut body = OpenRequestBody {
-        expected_version: about.expected_version,
-        reason: about.reason.clone(),
-        on_behalf_of: about.on_behalf_of.iter().cloned().collect(),
-        undo_window: about.terms.undo_window,
-        auto_undo: about.terms.auto_undo,
-        publish_at: about.terms.publish_at,
-        ..OpenRequestBody::new(place.namespace.clone(), change.key, change.operation)
+        expected_version: request_args.expected_version,
+        reason: request_args.reason.clone(),
+        on_behalf_of: request_args.on_behalf_of.iter().cloned().collect(),
+        undo_window: request_args.terms.undo_window,
+        auto_undo: request_args.terms.auto_undo,
+        publish_at: request_args.terms.publish_at,
+        ..OpenRequestBody::new(location.namespace.clone(), change.key, change.operation)
     };
     match value.filter(|_| args.draft) {
-        Some(value) => body.draft = Some(draft::write(&nodes, &place, &value).await?),
+        Some(value) => body.draft = Some(draft::write(&nodes, &location, &value).await?),
         None => {
             (body.value, body.text, body.binary, body.secret_ref) =
                 (change.value, change.text, change.binary, change.secret_ref);
         }
     }
     let opened = nodes.client.open_request(&body).await;
-    let opened = opened.map_err(|error| nodes.failure(&format!("submit {}", place.path()), &error))?;
-    submitted(options, &nodes, opened, args.wait).await
+    let opened = opened.map_err(|error| nodes.to_failure(&format!("submit {}", location.path()), &error))?;
+    report_submission(options, &nodes, opened, args.wait).await
 }
 
 /// Says what a new request waits for, and with `wait` what becomes of it.
-pub(super) async fn submitted(
+pub(super) async fn report_submission(
     options: &Options,
-    nodes: &Nodes,
+    nodes: &NodeConnection,
     opened: PublishRequestView,
-    wait: Wait,
+    wait: WaitArgs,
 ) -> Result<(), Failure> {
     // Only a read tells who can approve. The request is open whether or not that works.
-    let mut request = review::read(nodes, opened.id.as_str()).await.unwrap_or(opened);
-    tell_effective(&inheritance::effective_lines(&request));
-    warnings::tell_all(&warnings::of_answer(&request.warnings));
+    let mut request = review::get_request(nodes, opened.id.as_str()).await.unwrap_or(opened);
+    print_effective(&inheritance::effective_lines(&request));
+    warnings::print_all(&warnings::from_response(&request.warnings));
     if wait.wait.is_some() && !request.state.is_final() {
         let mut progress = Progress::default();
         let decided = async {
             while !request.state.is_final() {
-                progress.say(plain(&review::standing(&request)));
-                sleep(POLL).await;
-                match review::read(nodes, request.id.as_str()).await {
+                progress.update(sanitize(&review::status_line(&request)));
+                sleep(POLL_INTERVAL).await;
+                match review::get_request(nodes, request.id.as_str()).await {
                     Ok(read) => request = read,
-                    Err(failure) if failure.kind == Kind::Fault => {}
+                    Err(failure) if failure.kind == FailureKind::Runtime => {}
                     Err(failure) => return Err(failure),
                 }
             }
             Ok(())
         };
         let decided = timeout(wait.timeout.unwrap_or(Duration::MAX), decided).await;
-        let late = |_| Kind::Unfinished.because(format!("timed out waiting: {}", progress.last()));
-        decided.map_err(late)??;
+        let timed_out =
+            |_| FailureKind::Timeout.with_message(format!("timed out waiting: {}", progress.last_message()));
+        decided.map_err(timed_out)??;
     }
     review::print_outcome(options, &request, None)
 }

@@ -13,24 +13,24 @@ use serde_json::json;
 
 use self::finding::{Finding, Section, Status};
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::person::Person;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::NodeConnection;
+use crate::user::KubernetesUser;
 
 /// Prints every finding, and fails if one of them did.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     // Without the API server nothing else can be checked.
-    let person = Person::of(connection).await?;
+    let user = KubernetesUser::current(connection).await?;
     let cluster = connection.cluster(None).await;
     let found = cluster.as_ref().ok();
     let (install, rbac, admission, (identity, inheritance)) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found)),
-        Box::pin(of_cluster(found, async |cluster| admission::check(
-            connection, cluster, &person
+        Box::pin(check_with_cluster(found, async |cluster| admission::check(
+            connection, cluster, &user
         )
         .await)),
-        Box::pin(of_nodes(connection, found)),
+        Box::pin(check_with_nodes(connection, found)),
     );
     let sections = [
         ("Install", install),
@@ -46,33 +46,33 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     connection.print(&json!({"failed": failed, "sections": sections}), text)?;
     match failed {
         0 => Ok(()),
-        1 => Err(Kind::Fault.because("1 check failed")),
-        _ => Err(Kind::Fault.because(format!("{failed} checks failed"))),
+        1 => Err(FailureKind::Runtime.with_message("1 check failed")),
+        _ => Err(FailureKind::Runtime.with_message(format!("{failed} checks failed"))),
     }
 }
 
-async fn of_cluster(
+async fn check_with_cluster(
     cluster: Option<&ConfmanCluster>,
     check: impl AsyncFnOnce(&ConfmanCluster) -> Vec<Finding>,
 ) -> Vec<Finding> {
     match cluster {
         Some(cluster) => check(cluster).await,
-        None => without_cluster(),
+        None => skipped_without_cluster(),
     }
 }
 
 /// The findings about identity and about inheritance, which share one login.
-async fn of_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
+async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
     let Some(cluster) = cluster else {
-        return (without_cluster(), without_cluster());
+        return (skipped_without_cluster(), skipped_without_cluster());
     };
-    let nodes = Nodes::of_cluster(connection, cluster, None).await;
+    let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
     (
         identity::check(nodes.as_ref(), cluster).await,
         inheritance::check(nodes.as_ref().ok()).await,
     )
 }
 
-fn without_cluster() -> Vec<Finding> {
+fn skipped_without_cluster() -> Vec<Finding> {
     vec![Finding::skipped("cluster", "these checks need a ConfmanCluster")]
 }

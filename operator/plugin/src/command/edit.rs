@@ -8,12 +8,12 @@ use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
 use serde_json::value::RawValue;
 
-use super::submit::{How, submit};
+use super::submit::{ChangeSetArgs, submit};
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::value_of;
-use crate::output::tell;
-use crate::view::View;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::parse_value;
+use crate::output::print_notice;
+use crate::view::EffectiveView;
 
 /// Which namespace.
 #[derive(Clone, Debug, clap::Args)]
@@ -22,50 +22,54 @@ pub(crate) struct Edit {
     #[arg(value_name = "NAMESPACE")]
     name: String,
     #[command(flatten)]
-    how: How,
+    how: ChangeSetArgs,
 }
 
 type Values = BTreeMap<ConfigKey, ConfigValue>;
 
 /// Opens the editor, and submits what changed. If that fails, the edited file is kept.
 pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
-    let view = View::read(connection, &args.name).await?;
-    view.object()?;
+    let view = EffectiveView::read(connection, &args.name).await?;
+    view.object_name()?;
     let (mut before, mut withheld) = (Values::new(), BTreeSet::new());
-    for value in view.own() {
+    for value in view.own_values() {
         if value.sensitive || value.value_type == ValueType::Binary {
             withheld.insert(value.key.clone());
         } else {
-            before.insert(value.key.clone(), value_of(value.value.get(), value.value_type)?);
+            before.insert(value.key.clone(), parse_value(value.value.get(), value.value_type)?);
         }
     }
-    let file = write(&document(&view, &withheld)?)?;
+    let file = write_temp_file(&render_document(&view, &withheld)?)?;
     let submitted = async {
         open_editor(&file)?;
-        let text = std::fs::read_to_string(&file).map_err(|error| Kind::Usage.because(error.to_string()))?;
-        let changes = changes(&before, &text, &withheld).map_err(|error| Kind::Usage.because(error))?;
+        let text =
+            std::fs::read_to_string(&file).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
+        let changes =
+            parse_changes(&before, &text, &withheld).map_err(|error| FailureKind::Usage.with_message(error))?;
         if changes.is_empty() {
-            tell("nothing was changed");
+            print_notice("nothing was changed");
             return Ok(());
         }
-        let request = view.request(connection, &changes, &args.how.about(None)).await?;
+        let request = view
+            .build_request(connection, &changes, &args.how.to_request_args(None))
+            .await?;
         submit(connection, request, args.how.wait).await
     };
     if let Err(failure) = submitted.await {
         let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());
-        return Err(failure.kind.because(message));
+        return Err(failure.kind.with_message(message));
     }
     // A leftover file in the temporary folder does no harm.
     let _ = std::fs::remove_file(file);
     Ok(())
 }
 
-fn document(view: &View, withheld: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
-    let shown = view.own().filter(|value| !withheld.contains(&value.key));
+fn render_document(view: &EffectiveView, withheld: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
+    let shown = view.own_values().filter(|value| !withheld.contains(&value.key));
     let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
-    let yaml = yaml.ok_or_else(|| Kind::Fault.because("the values are nested too deeply for YAML"))?;
+    let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
     let notes: Vec<_> = withheld
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {key}\n"))
@@ -78,14 +82,14 @@ fn document(view: &View, withheld: &BTreeSet<ConfigKey>) -> Result<String, Failu
 }
 
 /// A new file that only the caller can read.
-fn write(text: &str) -> Result<PathBuf, Failure> {
+fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     let file = tempfile::Builder::new()
         .prefix("confman-edit-")
         .suffix(".yaml")
         .tempfile();
     let path = file.and_then(|file| Ok(file.into_temp_path().keep()?));
     let written = path.and_then(|path| std::fs::write(&path, text).map(|()| path));
-    written.map_err(|error| Kind::Fault.because(format!("cannot write a temporary file: {error}")))
+    written.map_err(|error| FailureKind::Runtime.with_message(format!("cannot write a temporary file: {error}")))
 }
 
 /// As in kubectl, the editor may have arguments, such as `code --wait`.
@@ -106,24 +110,24 @@ fn open_editor(file: &Path) -> Result<(), Failure> {
     };
     match status {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(Kind::Usage.because(format!("the editor exited with {status}"))),
-        Err(error) => Err(Kind::Usage.because(format!("cannot start the editor: {error}; set EDITOR"))),
+        Ok(status) => Err(FailureKind::Usage.with_message(format!("the editor exited with {status}"))),
+        Err(error) => Err(FailureKind::Usage.with_message(format!("cannot start the editor: {error}; set EDITOR"))),
     }
 }
 
-fn is_json(value: &serde_yaml::Value) -> bool {
+fn is_json_compatible(value: &serde_yaml::Value) -> bool {
     use serde_yaml::Value;
     match value {
         Value::Tagged(_) => false,
         Value::Number(number) => number.is_finite(),
-        Value::Sequence(items) => items.iter().all(is_json),
-        Value::Mapping(members) => members.values().all(is_json),
+        Value::Sequence(items) => items.iter().all(is_json_compatible),
+        Value::Mapping(members) => members.values().all(is_json_compatible),
         Value::Null | Value::Bool(_) | Value::String(_) => true,
     }
 }
 
 /// The new value of each key that `text` changes; none for a deletion.
-fn changes(
+fn parse_changes(
     before: &Values,
     text: &str,
     withheld: &BTreeSet<ConfigKey>,
@@ -133,25 +137,26 @@ fn changes(
     if document.is_null() {
         return Ok(BTreeMap::new());
     }
-    if !is_json(&document) {
+    if !is_json_compatible(&document) {
         return Err("JSON has no tags, .inf or .nan; quote the value if it is text".to_owned());
     }
     let json = serde_json::to_string(&document).map_err(|error| error.to_string())?;
     let after = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(&json);
     let mut changes: BTreeMap<_, _> = before.keys().map(|key| (key.clone(), None)).collect();
     for (name, json) in after.map_err(|_| "the file must be a map of keys to values".to_owned())? {
-        let wrong = |error: &dyn std::error::Error| format!("{name}: {error}");
-        let key = ConfigKey::parse(&name).map_err(|error| wrong(&error))?;
+        let invalid = |error: &dyn std::error::Error| format!("{name}: {error}");
+        let key = ConfigKey::parse(&name).map_err(|error| invalid(&error))?;
         if withheld.contains(&key) {
             return Err(format!("{key} is sensitive or binary; change it with `submit`"));
         }
         let (old, mut new) = (
             before.get(&key),
-            ConfigValue::from_json_text(json.get()).map_err(|error| wrong(&error))?,
+            ConfigValue::from_json_text(json.get()).map_err(|error| invalid(&error))?,
         );
         // A secret reference looks like a string, and stays a reference.
         if old.is_some_and(|old| old.value_type() == ValueType::SecretRef) {
-            new = ConfigValue::from_reference(&new.json_string().unwrap_or_default()).map_err(|error| wrong(&error))?;
+            new =
+                ConfigValue::from_reference(&new.json_string().unwrap_or_default()).map_err(|error| invalid(&error))?;
         }
         if old == Some(&new) {
             changes.remove(&key);
@@ -167,12 +172,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_edited_changes() {
+    fn only_edited_keys_become_changes() {
         let key = |name| ConfigKey::parse(name).expect("a key");
         let json = |text| ConfigValue::from_json_text(text).expect("JSON");
         let secret = ConfigValue::from_reference("vault://a#b").expect("a reference");
         let before = Values::from([(key("a"), json("1")), (key("b"), json("\"no\"")), (key("s"), secret)]);
-        let edited = |text| changes(&before, text, &[key("hidden")].into());
+        let edited = |text| parse_changes(&before, text, &[key("hidden")].into());
         let expected = BTreeMap::from([(key("a"), None), (key("c"), Some(json("[true]")))]);
         assert_eq!(edited("b: no\nc: [true]\ns: vault://a#b"), Ok(expected));
         assert_eq!(edited("# nothing\n"), Ok(BTreeMap::new()));

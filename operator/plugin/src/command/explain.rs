@@ -9,18 +9,20 @@ use serde::Serialize;
 
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::request::{admin_clause, approvals, held, is_undoable, outdated, requester, state, why_stalled};
-use crate::suggested::{KUBECTL_CONFMAN, for_others};
-use crate::table::STRONG;
-use crate::text::plain;
-use crate::verdict::{changed_nothing, published};
-use crate::{candidates, chosen, delivery};
+use crate::outcome::{published_message, was_already_live};
+use crate::request::{
+    admin_clause, format_approvals, hold_reason, is_undoable, outdated_message, requester, stalled_message, state,
+};
+use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
+use crate::table::BOLD;
+use crate::text::sanitize;
+use crate::{candidates, delivery, select};
 
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Explain {
     /// Name of the publish request. Default: the only open one.
-    #[arg(add = ArgValueCandidates::new(candidates::requests))]
+    #[arg(add = ArgValueCandidates::new(candidates::open_requests))]
     name: Option<String>,
 }
 
@@ -38,7 +40,7 @@ struct Explanation {
 
 /// Explains it.
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
-    let object = chosen::request(connection, args.name.as_deref(), ("is open", |_: &_, _: &_| true)).await?;
+    let object = select::open_request(connection, args.name.as_deref(), ("is open", |_: &_, _: &_| true)).await?;
     let explanation = explain(&object);
     connection.print(&explanation, || render(&explanation))
 }
@@ -46,21 +48,21 @@ pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), F
 fn explain(object: &PublishRequest) -> Explanation {
     let name = object.name_any();
     let status = object.status.clone().unwrap_or_default();
-    let stalled = why_stalled(&status);
+    let stalled = stalled_message(&status);
     let (why, next) = match (state(object), stalled) {
-        ("PendingReview", _) => waiting(object, &status),
-        ("Approved", _) if outdated(&status).is_some() => waiting(object, &status),
-        ("Approved", _) if let Some(held) = held(&status) => (
-            format!("{name} is {held}."),
+        ("PendingReview", _) => explain_pending(object, &status),
+        ("Approved", _) if outdated_message(&status).is_some() => explain_pending(object, &status),
+        ("Approved", _) if let Some(reason) = hold_reason(&status) => (
+            format!("{name} is {reason}."),
             format!(
                 "To cancel it, {}: {} withdraw {name}",
                 requester(object),
-                for_others(object)
+                prefix_for_others(object)
             ),
         ),
         ("Approved", _) => (
             format!("{name} is approved and not live: its namespace leaves that to a publisher."),
-            format!("A publisher or admin: {} publish {name}", for_others(object)),
+            format!("A publisher or admin: {} publish {name}", prefix_for_others(object)),
         ),
         ("Published", Some(undone)) => (
             format!("{name} was published, and {undone}."),
@@ -71,11 +73,11 @@ fn explain(object: &PublishRequest) -> Explanation {
             let undo = |until| {
                 format!(
                     "Until {until}, its requester or a publisher: {} undo {name}",
-                    for_others(object)
+                    prefix_for_others(object)
                 )
             };
             (
-                format!("{}.", published(object, &status)),
+                format!("{}.", published_message(object, &status)),
                 until.map(undo).unwrap_or_default(),
             )
         }
@@ -95,56 +97,56 @@ fn explain(object: &PublishRequest) -> Explanation {
             "Nobody can approve it. Submit a request that is valid; this one can be deleted.".to_owned(),
         ),
         (_, None) => (
-            not_accepted(&name, &status),
+            explain_not_accepted(&name, &status),
             format!("{KUBECTL_CONFMAN} status shows the cluster's health."),
         ),
     };
     Explanation {
         why,
-        facts: facts(&status),
+        facts: history_lines(&status),
         next,
     }
 }
 
-fn waiting(object: &PublishRequest, status: &PublishRequestStatus) -> (String, String) {
+fn explain_pending(object: &PublishRequest, status: &PublishRequestStatus) -> (String, String) {
     let name = object.name_any();
-    if let Some(outdated) = outdated(status) {
+    if let Some(outdated) = outdated_message(status) {
         return (
             format!("{name} is outdated: {outdated}."),
             format!(
                 "{}: {} withdraw {name}, then submit it again",
                 requester(object),
-                for_others(object)
+                prefix_for_others(object)
             ),
         );
     }
     let who = match status.eligible_approvers.as_slice() {
         [] => "Nobody holds the role to approve it: grant publisher to someone other than the requester".to_owned(),
-        subjects => format!("{}: {} approve {name}", subjects.join(", "), for_others(object)),
+        subjects => format!("{}: {} approve {name}", subjects.join(", "), prefix_for_others(object)),
     };
     (
         format!(
             "{name} is pending review: it has {} approvals{}.",
-            approvals(status),
+            format_approvals(status),
             admin_clause(status.needs_admin)
         ),
         who,
     )
 }
 
-fn not_accepted(name: &str, status: &PublishRequestStatus) -> String {
-    let said = status
+fn explain_not_accepted(name: &str, status: &PublishRequestStatus) -> String {
+    let reconciling = status
         .conditions
         .iter()
         .find(|condition| condition.type_ == "Reconciling");
-    match said {
-        Some(said) => format!("The cluster does not have {name} yet: {}.", said.message),
+    match reconciling {
+        Some(reconciling) => format!("The cluster does not have {name} yet: {}.", reconciling.message),
         None => format!("The cluster does not have {name} yet, and the operator has not said why. Is it running?"),
     }
 }
 
-fn facts(status: &PublishRequestStatus) -> Vec<String> {
-    let happened = |step: &&RecordedStep| step.step != "Published" || !changed_nothing(status);
+fn history_lines(status: &PublishRequestStatus) -> Vec<String> {
+    let happened = |step: &&RecordedStep| step.step != "Published" || !was_already_live(status);
     let recorded = status.recorded.iter().filter(happened).map(|step| {
         let verb = step.step.to_lowercase();
         format!("{} {verb} by {}", step.time, step.actor)
@@ -156,19 +158,20 @@ fn facts(status: &PublishRequestStatus) -> Vec<String> {
             refused.reviewer, refused.message
         )
     });
-    let delivery = delivery::condition(status).map(|delivered| format!("{}: {}", delivered.reason, delivered.message));
+    let delivery =
+        delivery::delivered_condition(status).map(|delivered| format!("{}: {}", delivered.reason, delivered.message));
     recorded.chain(refused).chain(delivery).collect()
 }
 
 fn render(explanation: &Explanation) -> String {
     let Explanation { why, facts, next } = explanation;
-    let mut text = format!("{STRONG}{}{STRONG:#}\n", plain(why).replace("..", "."));
+    let mut text = format!("{BOLD}{}{BOLD:#}\n", sanitize(why).replace("..", "."));
     for fact in facts {
         // Writing to a string does not fail.
-        let _ = writeln!(text, "  {}", plain(fact));
+        let _ = writeln!(text, "  {}", sanitize(fact));
     }
     if !next.is_empty() {
-        let _ = writeln!(text, "{}", plain(next));
+        let _ = writeln!(text, "{}", sanitize(next));
     }
     text
 }
@@ -181,7 +184,7 @@ mod tests {
     use crate::request::example;
 
     #[test]
-    fn request_with_enough_approvals_but_no_admin_says_what_is_missing() {
+    fn missing_admin_approval_is_explained() {
         let status =
             json!({"state": "PendingReview", "requiredApprovals": 1, "countedApprovals": 1, "needsAdmin": true});
         let (request, _) = example(&status);
@@ -192,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn each_end_is_explained_with_what_to_do() {
+    fn each_state_is_explained_with_next_step() {
         let stalled = |reason: &str, message: &str| {
             json!([{"type": "Stalled", "status": "True", "reason": reason, "message": message,
                 "lastTransitionTime": "2026-01-02T03:04:05Z"}])

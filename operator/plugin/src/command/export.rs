@@ -14,12 +14,12 @@ use serde_json::Value;
 
 use super::direct::{self, Target};
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
-use crate::files::choice;
-use crate::nodes::{Nodes, value_of};
-use crate::output::{self, tell, write_raw, yaml_file};
-use crate::text::plain;
-use crate::view::View;
+use crate::failure::{Failure, FailureKind};
+use crate::files::enum_parser;
+use crate::nodes::{NodeConnection, parse_value};
+use crate::output::{self, print_notice, to_yaml_file, write_raw};
+use crate::text::sanitize;
+use crate::view::EffectiveView;
 
 /// What, and in which form.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -28,7 +28,7 @@ pub(crate) struct Export {
     #[arg(value_name = "NAMESPACE")]
     name: String,
     /// The format. Default: that of --to-file, else yaml.
-    #[arg(long, value_parser = choice::<Format>())]
+    #[arg(long, value_parser = enum_parser::<Format>())]
     format: Option<Format>,
     /// Write this file instead of standard output.
     #[arg(long, value_name = "FILE")]
@@ -43,13 +43,13 @@ pub(crate) struct Export {
     #[arg(long, value_name = "SEPARATOR", value_parser = separator)]
     flatten: Option<String>,
     /// How arrays were flattened.
-    #[arg(long, value_parser = choice::<Arrays>(), requires = "flatten")]
+    #[arg(long, value_parser = enum_parser::<Arrays>(), requires = "flatten")]
     arrays: Option<Arrays>,
     /// The Consul folder to put the keys in.
     #[arg(long, value_name = "FOLDER")]
     prefix: Option<String>,
     /// Who reads a dotenv file. Default: sh.
-    #[arg(long, value_parser = choice::<Dialect>())]
+    #[arg(long, value_parser = enum_parser::<Dialect>())]
     dialect: Option<Dialect>,
     /// Include inherited values.
     #[arg(long)]
@@ -58,10 +58,10 @@ pub(crate) struct Export {
 
 /// Writes the namespace's own values.
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
-    let view = if direct::is_chosen(options, Target::Namespace(&args.name)).await {
-        View::of_nodes(&Nodes::direct(options)?, direct::namespace(&args.name)?).await?
+    let view = if direct::should_use(options, Target::Namespace(&args.name)).await {
+        EffectiveView::from_nodes(&NodeConnection::direct(options)?, direct::parse_namespace(&args.name)?).await?
     } else {
-        View::read(&Connection::open(options)?, &args.name).await?
+        EffectiveView::read(&Connection::open(options)?, &args.name).await?
     };
     let (mut values, mut is_sensitive) = (Values::new(), false);
     for live in view
@@ -70,20 +70,22 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
         .filter(|live| args.effective || live.origin == view.path)
     {
         if args.key.as_ref().is_none_or(|key| *key == live.key) {
-            values.insert(live.key.clone(), value_of(live.value.get(), live.value_type)?);
+            values.insert(live.key.clone(), parse_value(live.value.get(), live.value_type)?);
             is_sensitive |= live.sensitive;
         }
     }
     if let (Some(key), true) = (&args.key, values.is_empty()) {
         let path = view.path.join(key);
-        return Err(Kind::NotFound.because(format!("{path} has no value; --effective includes inherited ones")));
+        return Err(
+            FailureKind::NotFound.with_message(format!("{path} has no value; --effective includes inherited ones"))
+        );
     }
     if is_sensitive {
-        tell("warning: the export has sensitive values");
+        print_notice("warning: the export has sensitive values");
     }
     for (key, value) in &values {
         if value.value_type() == ValueType::SecretRef {
-            tell(&format!(
+            print_notice(&format!(
                 "warning: {key} is a secret reference, and is written as text; elsewhere, add it with `submit --secret-ref`"
             ));
         }
@@ -91,15 +93,15 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     if let Some(directory) = &args.to_directory {
         return write_directory(directory, &values, is_sensitive);
     }
-    let bytes = content(args, format(options, args, &values), &values, &view.path)?;
+    let bytes = serialize(args, choose_format(options, args, &values), &values, &view.path)?;
     match &args.to_file {
         Some(file) => write_file(file, &bytes, is_sensitive),
-        None if io::stdout().is_terminal() => write_raw(plain(&String::from_utf8_lossy(&bytes)).as_bytes()),
+        None if io::stdout().is_terminal() => write_raw(sanitize(&String::from_utf8_lossy(&bytes)).as_bytes()),
         None => write_raw(&bytes),
     }
 }
 
-fn format(options: &Options, args: &Export, values: &Values) -> Format {
+fn choose_format(options: &Options, args: &Export, values: &Values) -> Format {
     let is_file = args.key.is_some() && values.values().all(|value| value.json_string().is_some());
     let named = || Format::from_file_name(args.to_file.as_ref()?.to_str()?);
     let printed = if options.output == output::Format::Json {
@@ -113,8 +115,10 @@ fn format(options: &Options, args: &Export, values: &Values) -> Format {
         .unwrap_or(printed)
 }
 
-fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath) -> Result<Vec<u8>, Failure> {
-    let refused = |error: &dyn std::fmt::Display| Kind::Refused.because(format!("cannot export as {format}: {error}"));
+fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePath) -> Result<Vec<u8>, Failure> {
+    let rejected = |error: &dyn std::fmt::Display| {
+        FailureKind::Rejected.with_message(format!("cannot export as {format}: {error}"))
+    };
     let only = values.values().next().filter(|_| args.key.is_some());
     let arrays = args.arrays.unwrap_or_default();
     let flattening = args
@@ -125,17 +129,17 @@ fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath)
         Some(value) => Ok(export::to_json(value)),
         None => export::to_document(values, flattening)
             .map(Value::Object)
-            .map_err(|error| refused(&error)),
+            .map_err(|error| rejected(&error)),
     };
     let object = || {
         let object = document()?.as_object().cloned();
-        object.ok_or_else(|| refused(&"the value is not an object"))
+        object.ok_or_else(|| rejected(&"the value is not an object"))
     };
     // dotenv and properties have no nesting: with --key, they hold the members of its value.
     let members = if only.is_some() && matches!(format, Format::Dotenv | Format::Properties) {
         let member = |(name, value): (String, Value)| -> Result<_, Failure> {
-            let key = ConfigKey::parse(&name).map_err(|error| refused(&error))?;
-            let value = ConfigValue::from_json_text(&value.to_string()).map_err(|error| refused(&error))?;
+            let key = ConfigKey::parse(&name).map_err(|error| rejected(&error))?;
+            let value = ConfigValue::from_json_text(&value.to_string()).map_err(|error| rejected(&error))?;
             Ok((key, value))
         };
         Some(object()?.into_iter().map(member).collect::<Result<Values, _>>()?)
@@ -148,21 +152,21 @@ fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath)
             let whole = |value: &ConfigValue| value.canonical_bytes().to_vec();
             return only
                 .map(whole)
-                .ok_or_else(|| Kind::Usage.because("raw needs --key, or use --to-directory"));
+                .ok_or_else(|| FailureKind::Usage.with_message("raw needs --key, or use --to-directory"));
         }
         Format::Json => format!("{:#}\n", document()?),
-        Format::Yaml => yaml_file(&document()?)?,
-        Format::Toml => export::to_toml(&object()?).map_err(|error| refused(&error))?,
-        Format::Ini => export::to_ini(&object()?).map_err(|error| refused(&error))?,
+        Format::Yaml => to_yaml_file(&document()?)?,
+        Format::Toml => export::to_toml(&object()?).map_err(|error| rejected(&error))?,
+        Format::Ini => export::to_ini(&object()?).map_err(|error| rejected(&error))?,
         Format::Dotenv => {
             let mut names = values.keys().map(|key| (key.as_str(), dotenv::name_of(key.as_str())));
             if let Some((key, name)) = names.find(|(key, name)| key != name) {
-                tell(&format!(
+                print_notice(&format!(
                     "warning: keys are renamed to be variables, such as {key} to {name}"
                 ));
             }
             let rendered = dotenv::render(values, args.dialect.unwrap_or_default());
-            rendered.complete().map_err(|error| refused(&error))?
+            rendered.complete().map_err(|error| rejected(&error))?
         }
         Format::Properties => properties::render(values),
         Format::Consul => {
@@ -171,13 +175,13 @@ fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath)
         }
         Format::ConfigMap => {
             let name = path.as_str().rsplit('/').next().filter(|name| !name.is_empty());
-            yaml_file(&export::to_config_map(values, name.unwrap_or("root")).map_err(|error| refused(&error))?)?
+            to_yaml_file(&export::to_config_map(values, name.unwrap_or("root")).map_err(|error| rejected(&error))?)?
         }
     };
     let has_bytes = matches!(format, Format::Consul | Format::ConfigMap);
     for (key, value) in values {
         if value.value_type() == ValueType::Binary && !has_bytes {
-            tell(&format!("warning: {key} is binary, and is written as base64 text"));
+            print_notice(&format!("warning: {key} is binary, and is written as base64 text"));
         }
     }
     Ok(text.into_bytes())
@@ -187,9 +191,9 @@ fn write_directory(directory: &Path, values: &Values, is_sensitive: bool) -> Res
     // On Windows, a key may look like a path.
     let is_file_name = |key: &str| Path::new(key).file_name().is_some_and(|name| name == key);
     if let Some(key) = values.keys().find(|key| !is_file_name(key.as_str())) {
-        return Err(Kind::Refused.because(format!("the key {key} cannot be a file name")));
+        return Err(FailureKind::Rejected.with_message(format!("the key {key} cannot be a file name")));
     }
-    std::fs::create_dir_all(directory).map_err(|error| unwritable(directory, &error))?;
+    std::fs::create_dir_all(directory).map_err(|error| write_error(directory, &error))?;
     let write = |(key, value): (&ConfigKey, &ConfigValue)| {
         write_file(&directory.join(key.as_str()), value.canonical_bytes(), is_sensitive)
     };
@@ -203,11 +207,11 @@ fn write_file(path: &Path, bytes: &[u8], is_sensitive: bool) -> Result<(), Failu
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, if is_sensitive { 0o600 } else { 0o666 });
     let file = options.write(true).create(true).truncate(true).open(path);
     let written = file.and_then(|mut file| file.write_all(bytes));
-    written.map_err(|error| unwritable(path, &error))
+    written.map_err(|error| write_error(path, &error))
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    Kind::Usage.because(format!("cannot write {}: {error}", path.display()))
+fn write_error(path: &Path, error: &io::Error) -> Failure {
+    FailureKind::Usage.with_message(format!("cannot write {}: {error}", path.display()))
 }
 
 #[cfg(test)]
@@ -219,7 +223,7 @@ mod tests {
 
     use super::*;
 
-    fn text() -> impl Strategy<Value = String> {
+    fn arb_text() -> impl Strategy<Value = String> {
         prop_oneof![
             r#"[a1 \\'"`$#;:=!|>\[\]{}\-\n\r\tüé😀]{0,8}"#,
             "[a \t\n#]{0,6}",
@@ -228,14 +232,14 @@ mod tests {
         ]
     }
 
-    fn json(names: &'static str) -> impl Strategy<Value = Value> {
+    fn arb_json(names: &'static str) -> impl Strategy<Value = Value> {
         let leaf = prop_oneof![
             any::<i32>().prop_map(Value::from),
             (-1e30..1e30_f64).prop_map(Value::from),
             (-1.0..1.0_f64).prop_map(Value::from),
             any::<bool>().prop_map(Value::from),
             Just(Value::Null),
-            text().prop_map(Value::from),
+            arb_text().prop_map(Value::from),
         ];
         leaf.prop_recursive(4, 24, 3, move |inner| {
             prop_oneof![
@@ -245,14 +249,14 @@ mod tests {
         })
     }
 
-    fn values(names: &'static str, value: impl Strategy<Value = Value>) -> impl Strategy<Value = Values> {
+    fn arb_values(names: &'static str, value: impl Strategy<Value = Value>) -> impl Strategy<Value = Values> {
         let key = names.prop_filter_map("a key", |name| ConfigKey::parse(&name).ok());
         let value = value.prop_map(|value| ConfigValue::from_json_text(&value.to_string()).expect("JSON"));
         prop::collection::btree_map(key, value, 1..4)
     }
 
     fn exported(format: Format, values: &Values, args: &Export) -> Result<Vec<u8>, Failure> {
-        content(args, format, values, &NamespacePath::root())
+        serialize(args, format, values, &NamespacePath::root())
     }
 
     fn imported(format: Format, bytes: &[u8], mut options: Options) -> Values {
@@ -275,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flat_file_that_was_imported_as_one_key_is_exported_whole() {
+    fn flat_file_imported_as_one_key_exports_whole() {
         let key = ConfigKey::parse("app").ok();
         let args = Export {
             key: key.clone(),
@@ -291,7 +295,7 @@ mod tests {
         }
     }
 
-    const NAMES: &str = r#"[a1 .:=#!"'<\[\]ü-]{1,4}"#;
+    const KEY_NAME_REGEX: &str = r#"[a1 .:=#!"'<\[\]ü-]{1,4}"#;
 
     proptest! {
         #![proptest_config(ProptestConfig {
@@ -302,14 +306,14 @@ mod tests {
         })]
 
         #[test]
-        fn json_yaml_and_toml_round_trip(values in values(NAMES, json(NAMES))) {
+        fn json_yaml_and_toml_round_trip(values in arb_values(KEY_NAME_REGEX, arb_json(KEY_NAME_REGEX))) {
             prop_assert!(round_trips(Format::Json, &values) && round_trips(Format::Yaml, &values));
             let has_null = values.values().any(|value| confman_translate::config_set::has_null(&export::to_json(value)));
             prop_assert_eq!(round_trips(Format::Toml, &values), !has_null);
         }
 
         #[test]
-        fn flat_formats_round_trip(values in values("[a-c][a_1]{0,3}", text().prop_map(Value::from))) {
+        fn flat_formats_round_trip(values in arb_values("[a-c][a_1]{0,3}", arb_text().prop_map(Value::from))) {
             for format in [Format::Dotenv, Format::Properties, Format::Consul, Format::ConfigMap] {
                 prop_assert!(round_trips(format, &values), "{format}");
             }
@@ -318,21 +322,21 @@ mod tests {
         }
 
         #[test]
-        fn any_key_round_trips_in_properties_and_unless_refused_in_ini(values in values(NAMES, text().prop_map(Value::from))) {
+        fn any_key_round_trips_in_properties_and_ini(values in arb_values(KEY_NAME_REGEX, arb_text().prop_map(Value::from))) {
             prop_assert!(round_trips(Format::Properties, &values));
             round_trips(Format::Ini, &values);
         }
 
         #[test]
         fn ini_sections_round_trip(
-            values in values("[a-c]{1,3}", prop::collection::btree_map("[a-c.]{1,3}", "[a=:\"ü]{0,4}(\n[a=]{1,3})?", 0..3).prop_map(Value::from_iter)),
+            values in arb_values("[a-c]{1,3}", prop::collection::btree_map("[a-c.]{1,3}", "[a=:\"ü]{0,4}(\n[a=]{1,3})?", 0..3).prop_map(Value::from_iter)),
         ) {
             prop_assert!(round_trips(Format::Ini, &values));
         }
 
         #[test]
         fn nesting_undoes_flattening(
-            values in values("[a-c]{1,2}", json("[a-c_]{1,2}")),
+            values in arb_values("[a-c]{1,2}", arb_json("[a-c_]{1,2}")),
             arrays in prop::sample::select(&[Arrays::Keep, Arrays::Brackets, Arrays::Index][..]),
         ) {
             let (file, flatten) = (exported(Format::Json, &values, &Export::default()), Some(".".to_owned()));

@@ -13,13 +13,13 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
-use crate::nodes::{Nodes, all};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::{write, write_raw};
-use crate::place::Place;
-use crate::suggested::KUBECTL_CONFMAN;
-use crate::table::{Cell, QUIET, Table};
-use crate::text::{excerpt, plain};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::table::{Cell, DIM, Table};
+use crate::text::{excerpt, sanitize};
 
 /// What is read.
 #[derive(Clone, Debug, clap::Args)]
@@ -31,38 +31,43 @@ pub(crate) struct Get {
 
 /// Prints a value and nothing else, so that it can be used; -o wide says where it comes from.
 pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failure> {
-    let place = Place::find_or_all(connection, args.place.as_deref()).await?;
-    show(&connection.options, &Nodes::at(connection, &place).await?, &place).await
+    let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
+    show(
+        &connection.options,
+        &NodeConnection::for_location(connection, &location).await?,
+        &location,
+    )
+    .await
 }
 
 /// The same with these nodes.
-pub(super) async fn show(options: &Options, nodes: &Nodes, place: &Place) -> Result<(), Failure> {
-    let what = format!("read {}", place.path());
-    let Some(key) = &place.key else {
-        return list(options, nodes, &place.namespace).await;
+pub(super) async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+    let what = format!("read {}", location.path());
+    let Some(key) = &location.key else {
+        return list(options, nodes, &location.namespace).await;
     };
-    let value = nodes.client.effective_value(&place.namespace, key).await;
-    if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, place.as_namespace()) {
+    let value = nodes.client.effective_value(&location.namespace, key).await;
+    if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, location.as_namespace()) {
         // It is a namespace that no object here declares, and the answer was a page of what it sees.
         return list(options, nodes, &namespace).await;
     }
-    let Some(value) = value.map_err(|error| nodes.failure(&what, &error))? else {
-        return Err(Kind::NotFound.because(format!(
+    let Some(value) = value.map_err(|error| nodes.to_failure(&what, &error))? else {
+        return Err(FailureKind::NotFound.with_message(format!(
             "{} has no value, or you may not read it.\n`{KUBECTL_CONFMAN} tree {}` shows what there is",
-            place.path(),
-            place.namespace
+            location.path(),
+            location.namespace
         )));
     };
     let output = options.output;
-    if output.is_wide() || output.is_data() {
+    if output.is_wide() || output.is_machine_readable() {
         return output.print(&value, || table(std::slice::from_ref(&value)));
     }
     write_value(&value)
 }
 
-async fn list(options: &Options, nodes: &Nodes, namespace: &NamespacePath) -> Result<(), Failure> {
-    let values = all(async |paging| nodes.client.effective(namespace, &paging).await).await;
-    let values = values.map_err(|error| nodes.failure(&format!("read {namespace}"), &error))?;
+async fn list(options: &Options, nodes: &NodeConnection, namespace: &NamespacePath) -> Result<(), Failure> {
+    let values = collect_pages(async |paging| nodes.client.effective(namespace, &paging).await).await;
+    let values = values.map_err(|error| nodes.to_failure(&format!("read {namespace}"), &error))?;
     options
         .output
         .print(&json!({"items": values}), || match values.as_slice() {
@@ -77,7 +82,7 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
     if value.value_type == ValueType::Binary {
         let bytes = STANDARD
             .decode(&text)
-            .map_err(|error| Kind::Fault.because(format!("the value cannot be read: {error}")))?;
+            .map_err(|error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}")))?;
         return write_raw(&bytes);
     }
     if !io::stdout().is_terminal() {
@@ -85,19 +90,19 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
     }
     // Otherwise the prompt would stand behind the value.
     let end = if text.ends_with('\n') { "" } else { "\n" };
-    write(&(plain(&text) + end))
+    write(&(sanitize(&text) + end))
 }
 
 fn table(values: &[EffectiveValueView]) -> String {
     let mut table = Table::new(&["KEY", "VALUE", "TYPE", "VERSION", "FROM", "PUBLISHED"]);
     for value in values {
-        table.row([
+        table.add_row([
             value.key.as_str().into(),
             excerpt(value.value.get(), 60).into(),
             value.value_type.to_string().into(),
             value.version.to_string().into(),
             value.origin.as_str().into(),
-            Cell::styled(value.published_at.to_string(), QUIET),
+            Cell::styled(value.published_at.to_string(), DIM),
         ]);
     }
     table.to_string()

@@ -13,10 +13,10 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::{Nodes, all};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::write;
-use crate::place::Place;
 use crate::table::{Cell, GOOD, Table};
 use crate::text::excerpt;
 
@@ -30,56 +30,58 @@ pub(crate) struct History {
 
 /// Lists them, the newest first.
 pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), Failure> {
-    let place = Place::find(connection, &args.key).await?;
-    let key = place.key()?;
-    let nodes = Nodes::at(connection, &place).await?;
-    let versions = all(async |paging| {
-        let page = nodes.client.history(&place.namespace, key, true, &paging).await?;
+    let location = ConfigLocation::find(connection, &args.key).await?;
+    let key = location.key()?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let versions = collect_pages(async |paging| {
+        let page = nodes.client.history(&location.namespace, key, true, &paging).await?;
         Ok(page.unwrap_or_else(|| Page::new(Vec::new(), 0, None)))
     })
     .await;
-    let versions = versions.map_err(|error| nodes.failure(&format!("read the history of {}", place.path()), &error))?;
+    let versions =
+        versions.map_err(|error| nodes.to_failure(&format!("read the history of {}", location.path()), &error))?;
     if versions.is_empty() {
-        return Err(Kind::NotFound.because(format!("{} never had a value, or you may not read it", place.path())));
+        return Err(FailureKind::NotFound
+            .with_message(format!("{} never had a value, or you may not read it", location.path())));
     }
     let output = connection.options.output;
-    if output.is_data() {
+    if output.is_machine_readable() {
         return output.print(&json!({"items": versions}), String::new);
     }
-    let requesters = requesters(&nodes, &place.namespace, key, &versions).await;
+    let requesters = find_requesters(&nodes, &location.namespace, key, &versions).await;
     let requesters =
-        requesters.map_err(|error| nodes.failure(&format!("read the requesters of {}", place.path()), &error))?;
+        requesters.map_err(|error| nodes.to_failure(&format!("read the requesters of {}", location.path()), &error))?;
     write(&table(&versions, &requesters, output.is_wide()))
 }
 
 /// Who asked for what went live: the audit trail knows.
-async fn requesters(
-    nodes: &Nodes,
+async fn find_requesters(
+    nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: &ConfigKey,
     versions: &[VersionView],
 ) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
-    let of_key = AuditQuery {
+    let by_key = AuditQuery {
         key: Some(key.clone()),
         ..AuditQuery::default()
     };
-    let mut requesters = submitters(nodes, namespace, of_key).await?;
+    let mut requesters = query_submitters(nodes, namespace, by_key).await?;
     // The submission of a change set names no key.
     for request in versions.iter().filter_map(|version| version.request_id.as_ref()) {
         if !requesters.contains_key(request) {
-            let of_request = AuditQuery {
+            let by_request = AuditQuery {
                 request: Some(request.clone()),
                 ..AuditQuery::default()
             };
-            requesters.extend(submitters(nodes, namespace, of_request).await?);
+            requesters.extend(query_submitters(nodes, namespace, by_request).await?);
         }
     }
     Ok(requesters)
 }
 
 /// Who submitted each request that matches `query`.
-async fn submitters(
-    nodes: &Nodes,
+async fn query_submitters(
+    nodes: &NodeConnection,
     namespace: &NamespacePath,
     query: AuditQuery,
 ) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
@@ -87,7 +89,7 @@ async fn submitters(
         action: Some(AuditAction::RequestSubmitted),
         ..query
     };
-    let events = all(async |paging| {
+    let events = collect_pages(async |paging| {
         let client = &nodes.client;
         client
             .audit(namespace, &submitted, AuditOrder::NewestFirst, &paging)
@@ -128,7 +130,7 @@ fn table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, 
         if wide {
             row.extend([Cell::optional(request), Cell::optional(version.digest)]);
         }
-        table.row(row);
+        table.add_row(row);
     }
     table.to_string()
 }

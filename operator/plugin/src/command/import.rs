@@ -13,16 +13,16 @@ use confman_translate::{changes, inheritance};
 use serde_json::json;
 
 use super::direct::{self, Target};
-use super::submit::{How, submit};
+use super::submit::{ChangeSetArgs, submit};
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
-use crate::nodes::{Nodes, value_of};
-use crate::output::{tell, write};
-use crate::request::{diff_lines, effective_text};
-use crate::suggested::{KUBECTL_CONFMAN, quoted};
-use crate::text::plain;
-use crate::view::View;
+use crate::nodes::{NodeConnection, parse_value};
+use crate::output::{print_notice, write};
+use crate::request::{colorize_diff, effective_text};
+use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::text::sanitize;
+use crate::view::EffectiveView;
 
 /// Where to, and from what.
 #[derive(Clone, Debug, clap::Args)]
@@ -39,7 +39,7 @@ pub(crate) struct Import {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    how: How,
+    how: ChangeSetArgs,
 }
 
 /// No value is a deletion.
@@ -47,18 +47,18 @@ type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
 
 /// Shows what differs from the namespace, and submits it.
 pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
-    if !args.files.are_given() {
-        return Err(Kind::Usage.because("give --from-file or --from-configmap"));
+    if !args.files.has_source() {
+        return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));
     }
     let imported = args.files.import(options).await?;
     if args.prune && imported.entries.is_empty() {
-        return Err(Kind::Usage.because("there are no keys to import, so --prune would delete all keys"));
+        return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
-    let about = args.how.about(None);
-    if !direct::is_chosen(options, Target::Namespace(&args.name)).await {
+    let request_args = args.how.to_request_args(None);
+    if !direct::should_use(options, Target::Namespace(&args.name)).await {
         let connection = Connection::open(options)?;
-        let view = View::read(&connection, &args.name).await?;
-        view.object()?;
+        let view = EffectiveView::read(&connection, &args.name).await?;
+        view.object_name()?;
         let Some(changes) = plan(options, args, &view, &imported).await? else {
             return Ok(());
         };
@@ -67,22 +67,22 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
             .keys()
             .find(|key| is_sensitive(&view, key) && changes[*key].is_some())
         {
-            return Err(Kind::Refused.because(format!(
+            return Err(FailureKind::Rejected.with_message(format!(
                 "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
             )));
         }
         return submit(
             &connection,
-            view.request(&connection, &changes, &about).await?,
+            view.build_request(&connection, &changes, &request_args).await?,
             args.how.wait,
         )
         .await;
     }
     direct::check_wait(args.how.wait)?;
-    let nodes = Nodes::direct(options)?;
-    let view = View::of_nodes(&nodes, direct::namespace(&args.name)?).await;
+    let nodes = NodeConnection::direct(options)?;
+    let view = EffectiveView::from_nodes(&nodes, direct::parse_namespace(&args.name)?).await;
     let view = view.map_err(|mut failure| {
-        if failure.kind == Kind::NotFound {
+        if failure.kind == FailureKind::NotFound {
             let advice = ".\nimport creates no namespace: an admin creates it with POST /api/v1/namespaces";
             failure.message.push_str(advice);
         }
@@ -92,18 +92,18 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         return Ok(());
     };
     let body = ChangeSetBody {
-        reason: about.reason,
-        undo_window: about.terms.undo_window,
-        auto_undo: about.terms.auto_undo,
-        publish_at: about.terms.publish_at,
+        reason: request_args.reason,
+        undo_window: request_args.terms.undo_window,
+        auto_undo: request_args.terms.auto_undo,
+        publish_at: request_args.terms.publish_at,
         ..change_set(&view, &changes)
     };
     let opened = nodes.client.open_change_set(&body).await;
-    let opened = opened.map_err(|error| nodes.failure(&format!("import into {}", view.path), &error))?;
-    direct::submitted(options, &nodes, opened, args.how.wait).await
+    let opened = opened.map_err(|error| nodes.to_failure(&format!("import into {}", view.path), &error))?;
+    direct::report_submission(options, &nodes, opened, args.how.wait).await
 }
 
-fn change_set(view: &View, changes: &Changes) -> ChangeSetBody {
+fn change_set(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
     let changes = changes.iter().map(|(key, value)| KeyChangeBody {
         expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
         ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
@@ -115,7 +115,7 @@ fn change_set(view: &View, changes: &Changes) -> ChangeSetBody {
 }
 
 /// The keys whose old or new value is inherited, by a dry run: only the nodes know what a deletion reveals.
-async fn preview_effective(view: &View, imported: &ImportResult, changes: &Changes) -> Vec<String> {
+async fn preview_effective(view: &EffectiveView, imported: &ImportResult, changes: &Changes) -> Vec<String> {
     let is_inherited = |key| view.values.contains_key(key) && view.own_value(key).is_none();
     if !changes.iter().any(|(key, value)| value.is_none() || is_inherited(key)) {
         return Vec::new();
@@ -130,8 +130,8 @@ async fn preview_effective(view: &View, imported: &ImportResult, changes: &Chang
             inheritance::effective_lines(&planned)
         }
         Err(error) => {
-            let failure = view.nodes.failure("show the inherited values", &error);
-            tell(&plain(&format!("warning: {}", failure.message)));
+            let failure = view.nodes.to_failure("show the inherited values", &error);
+            print_notice(&sanitize(&format!("warning: {}", failure.message)));
             Vec::new()
         }
     }
@@ -153,11 +153,11 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
     } else {
         return Ok(());
     };
-    Err(Kind::Usage.because(format!(
+    Err(FailureKind::Usage.with_message(format!(
         "{what}, and the limit through Kubernetes is {limit}; nothing was submitted.\n\
          Import into {path} with --url and --token instead, or leave the largest value out and submit it alone:\n  \
          {KUBECTL_CONFMAN} submit {} --draft --file FILE",
-        quoted(&path.join(key))
+        shell_quote(&path.join(key))
     )))
 }
 
@@ -165,10 +165,10 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
 async fn plan(
     options: &Options,
     args: &Import,
-    view: &View,
+    view: &EffectiveView,
     imported: &ImportResult,
 ) -> Result<Option<Changes>, Failure> {
-    let live = |key: &ConfigKey| view.own_value(key).map(value).transpose();
+    let live = |key: &ConfigKey| view.own_value(key).map(live_value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
         if !live(key)?.is_some_and(|live| is_unchanged(&live, entry)) {
@@ -177,7 +177,7 @@ async fn plan(
     }
     let unchanged = imported.entries.len() - changes.len();
     if args.prune {
-        let own = view.own().map(|live| &live.key);
+        let own = view.own_values().map(|live| &live.key);
         let gone = own.filter(|key| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key));
         changes.extend(gone.map(|key| (key.clone(), None)));
     }
@@ -187,7 +187,7 @@ async fn plan(
         let lines = if is_secret(view, imported, key) {
             " a secret value, which is not shown here\n".to_owned()
         } else {
-            let effective = view.values.get(key).map(value).transpose()?;
+            let effective = view.values.get(key).map(live_value).transpose()?;
             // Overriding an inherited value with the same one adds a key.
             let replaced = effective.filter(|effective| Some(effective) != after.as_ref());
             changes::render_between(replaced.as_ref(), after.as_ref())
@@ -207,14 +207,14 @@ async fn plan(
     } else {
         Vec::new()
     };
-    if !options.output.is_data() {
-        write(&(diff_lines(&diff) + &effective_text(&effective)))?;
+    if !options.output.is_machine_readable() {
+        write(&(colorize_diff(&diff) + &effective_text(&effective)))?;
     } else if !is_submitted {
         let summary = json!({"namespace": view.path, "keys": keys, "diff": diff, "effective": effective});
         options.output.print(&summary, String::new)?;
     }
     let count = |kind| keys.get(kind).map_or(0, Vec::len);
-    tell(&format!(
+    print_notice(&format!(
         "{}: {} added, {} changed, {} deleted, {unchanged} unchanged{}",
         view.path,
         count("added"),
@@ -225,16 +225,16 @@ async fn plan(
     Ok(is_submitted.then_some(changes))
 }
 
-fn value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
-    value_of(live.value.get(), live.value_type)
+fn live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
+    parse_value(live.value.get(), live.value_type)
 }
 
-fn is_sensitive(view: &View, key: &ConfigKey) -> bool {
+fn is_sensitive(view: &EffectiveView, key: &ConfigKey) -> bool {
     view.values.get(key).is_some_and(|live| live.sensitive)
 }
 
 /// Whether the schema or the import takes `key` for a secret.
-fn is_secret(view: &View, imported: &ImportResult, key: &ConfigKey) -> bool {
+fn is_secret(view: &EffectiveView, imported: &ImportResult, key: &ConfigKey) -> bool {
     is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential)
 }
 
@@ -250,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_too_large_for_an_object_is_named_with_the_command_for_it() {
+    fn oversized_value_error_suggests_draft_command() {
         let check = |size: usize| {
             let value = ConfigValue::from_text(&"x".repeat(size)).expect("text");
             let changes = Changes::from([(ConfigKey::parse("$big one").expect("a key"), Some(value))]);

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use confman_api::ids::ConfigKey;
 
-use super::submit::{How, submit};
+use super::submit::{ChangeSetArgs, submit};
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::value_of;
-use crate::output::tell;
-use crate::view::View;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::parse_value;
+use crate::output::print_notice;
+use crate::view::EffectiveView;
 
 /// From where, to where, and what.
 #[derive(Clone, Debug, clap::Args)]
@@ -22,48 +22,52 @@ pub(crate) struct Promote {
     #[arg(value_parser = ConfigKey::parse)]
     keys: Vec<ConfigKey>,
     #[command(flatten)]
-    how: How,
+    how: ChangeSetArgs,
 }
 
 /// Submits the values that differ.
 pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), Failure> {
     let (from, to) = (
-        View::read(connection, &args.from).await?,
-        View::read(connection, &args.to).await?,
+        EffectiveView::read(connection, &args.from).await?,
+        EffectiveView::read(connection, &args.to).await?,
     );
     let named = |key| {
-        let missing = || Kind::NotFound.because(format!("{} has no value", from.path.join(key)));
+        let missing = || FailureKind::NotFound.with_message(format!("{} has no value", from.path.join(key)));
         from.values.get(key).ok_or_else(missing)
     };
     let mut values = args.keys.iter().map(named).collect::<Result<Vec<_>, _>>()?;
     if values.is_empty() {
-        values.extend(from.own());
+        values.extend(from.own_values());
     }
     let mut changes = BTreeMap::new();
     for source in values {
         let (key, target) = (&source.key, to.values.get(&source.key));
-        let value = Some(value_of(source.value.get(), source.value_type)?);
-        if value == target.map(|it| value_of(it.value.get(), it.value_type)).transpose()? {
+        let value = Some(parse_value(source.value.get(), source.value_type)?);
+        if value
+            == target
+                .map(|it| parse_value(it.value.get(), it.value_type))
+                .transpose()?
+        {
             continue;
         }
         if source.sensitive || target.is_some_and(|target| target.sensitive) {
             let why = format!("{key} is sensitive, and a request object would show it; use `submit --draft`");
             if !args.keys.is_empty() {
-                return Err(Kind::Refused.because(why));
+                return Err(FailureKind::Rejected.with_message(why));
             }
-            tell(&format!("skipped: {why}"));
+            print_notice(&format!("skipped: {why}"));
             continue;
         }
         changes.insert(key.clone(), value);
     }
     if changes.is_empty() {
-        tell(&format!("nothing to promote to {}", to.path));
+        print_notice(&format!("nothing to promote to {}", to.path));
         return Ok(());
     }
-    let about = args.how.about(Some(&format!("promote from {}", from.path)));
+    let request_args = args.how.to_request_args(Some(&format!("promote from {}", from.path)));
     submit(
         connection,
-        to.request(connection, &changes, &about).await?,
+        to.build_request(connection, &changes, &request_args).await?,
         args.how.wait,
     )
     .await

@@ -9,25 +9,25 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::connection::{Connection, Options};
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
-use crate::output::{Format, write_raw, yaml_file};
-use crate::place::Place;
+use crate::location::ConfigLocation;
+use crate::output::{Format, to_yaml_file, write_raw};
 use crate::terms;
-use crate::value::{Change, is_kept_by_kubernetes};
+use crate::value::{ChangeArgs, survives_kubectl};
 
-const SOURCES: [&str; 2] = ["from_file", "from_configmap"];
+const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 
 /// What is to be asked for.
 #[derive(Clone, Debug, clap::Args)]
 #[command(
     mut_arg("key", |key| key.value_name("KEY|NAMESPACE").help("The key; with --from-file, the ConfigNamespace")),
-    mut_arg("value", |value| value.required_unless_present_any(SOURCES)),
+    mut_arg("value", |value| value.required_unless_present_any(SOURCE_ARGS)),
     mut_group("Files", |files| files.conflicts_with_all(["value", "file", "delete", "said", "expected_version"])),
 )]
 pub(crate) struct Render {
     #[command(flatten)]
-    change: Change,
+    change: ChangeArgs,
     #[command(flatten)]
     files: Files,
     /// Name of the `ConfigSet`. Default: that of the `ConfigNamespace`.
@@ -37,10 +37,10 @@ pub(crate) struct Render {
 
 /// Prints it. Kubernetes is only asked for a whole path or a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
-    if args.files.are_given() {
-        return print(options, &config_set(options, args).await?);
+    if args.files.has_source() {
+        return print(options, &build_config_set(options, args).await?);
     }
-    let mut request = args.change.request(options).await?;
+    let mut request = args.change.build_request(options).await?;
     request.metadata.namespace.clone_from(&options.namespace);
     print(options, &request)
 }
@@ -48,23 +48,24 @@ pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure>
 fn print(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
     match options.output {
         Format::Json => Format::Json.print(manifest, String::new),
-        Format::Table | Format::Wide | Format::Markdown | Format::Yaml => write_raw(yaml_file(manifest)?.as_bytes()),
+        Format::Table | Format::Wide | Format::Markdown | Format::Yaml => write_raw(to_yaml_file(manifest)?.as_bytes()),
     }
 }
 
-async fn config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failure> {
-    let object = config_namespace(options, &args.change.key).await?;
-    let about = &args.change.about;
-    let mut spec = json!({"namespaceRef": {"name": object}, "reason": about.reason, "onBehalfOf": about.on_behalf_of});
-    about.terms.add_to(&mut spec);
-    let invalid = |error: &dyn std::fmt::Display| Kind::Usage.because(format!("the ConfigSet is not valid: {error}"));
+async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failure> {
+    let object = resolve_config_namespace(options, &args.change.key).await?;
+    let request_args = &args.change.about;
+    let mut spec = json!({"namespaceRef": {"name": object}, "reason": request_args.reason, "onBehalfOf": request_args.on_behalf_of});
+    request_args.terms.add_to(&mut spec);
+    let invalid =
+        |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
     for (key, entry) in args.files.import(options).await?.entries {
         let (key, json) = (key.to_string(), to_json(&entry.value));
         if entry.value.value_type() == ValueType::Binary {
             spec.binary_values
                 .insert(key, json.as_str().unwrap_or_default().to_owned());
-        } else if is_kept_by_kubernetes(&json) {
+        } else if survives_kubectl(&json) {
             spec.values.insert(key, json);
         } else {
             spec.json_values.insert(key, format!("{json:#}"));
@@ -77,19 +78,19 @@ async fn config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failu
 }
 
 /// The name of the `ConfigNamespace` that `text` names.
-async fn config_namespace(options: &Options, text: &str) -> Result<String, Failure> {
+async fn resolve_config_namespace(options: &Options, text: &str) -> Result<String, Failure> {
     if !text.contains('/') {
         return Ok(text.to_owned());
     }
-    let wrong = || {
-        Kind::Usage.because(format!(
+    let invalid = || {
+        FailureKind::Usage.with_message(format!(
             "{text} is not a ConfigNamespace; --key names a key for the whole file"
         ))
     };
     if !text.starts_with('/') {
-        return Err(wrong());
+        return Err(invalid());
     }
-    let place = Place::find(&Connection::open(options)?, text).await?;
-    let object = place.object.filter(|_| place.key.is_none());
-    object.map(|(name, _)| name).ok_or_else(wrong)
+    let location = ConfigLocation::find(&Connection::open(options)?, text).await?;
+    let object = location.object.filter(|_| location.key.is_none());
+    object.map(|(name, _)| name).ok_or_else(invalid)
 }

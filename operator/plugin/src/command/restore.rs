@@ -7,11 +7,11 @@ use confman_crds::ConfigNamespace;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::submit::{How, submit};
+use super::submit::{ChangeSetArgs, submit};
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::place::Place;
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
 
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
@@ -19,7 +19,7 @@ pub(crate) struct Revert {
     /// Name of the published `PublishRequest`.
     request: String,
     #[command(flatten)]
-    how: How,
+    how: ChangeSetArgs,
 }
 
 /// Which namespace and time.
@@ -32,35 +32,36 @@ pub(crate) struct Restore {
     #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
     to: Timestamp,
     #[command(flatten)]
-    how: How,
+    how: ChangeSetArgs,
 }
 
 /// Submits the inverse of a request.
 pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(), Failure> {
-    let object = connection.request(&args.request).await?;
-    let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
+    let object = connection.get_request(&args.request).await?;
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let uid = object.uid().unwrap_or_default();
-    let id = RequestId::parse(&uid).map_err(|error| Kind::Fault.because(format!("{}: {error}", args.request)))?;
+    let id = RequestId::parse(&uid)
+        .map_err(|error| FailureKind::Runtime.with_message(format!("{}: {error}", args.request)))?;
     let what = format!("revert {}", args.request);
     plan_and_submit(connection, &namespace, (&what, &args.how), |body| {
         body.reverts = Some(id);
     })
     .await
     // The nodes know a request only by its UID.
-    .map_err(|failure| failure.kind.because(failure.message.replace(&uid, &args.request)))
+    .map_err(|failure| failure.kind.with_message(failure.message.replace(&uid, &args.request)))
 }
 
 /// Submits the changes that restore a namespace.
 pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(), Failure> {
-    let place = Place::find(connection, &args.name).await?;
-    let (Some((name, _)), None) = (&place.object, &place.key) else {
-        return Err(Kind::Usage.because(format!(
+    let location = ConfigLocation::find(connection, &args.name).await?;
+    let (Some((name, _)), None) = (&location.object, &location.key) else {
+        return Err(FailureKind::Usage.with_message(format!(
             "{} is not a ConfigNamespace of this Kubernetes namespace",
             args.name
         )));
     };
-    let namespace = connection.config_namespace(name).await?;
-    let what = format!("restore {} to {}", place.namespace, args.to);
+    let namespace = connection.get_config_namespace(name).await?;
+    let what = format!("restore {} to {}", location.namespace, args.to);
     plan_and_submit(connection, &namespace, (&what, &args.how), |body| {
         body.restore_to = Some(args.to);
     })
@@ -71,22 +72,28 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
 async fn plan_and_submit(
     connection: &Connection,
     namespace: &ConfigNamespace,
-    (what, how): (&str, &How),
-    ask: impl FnOnce(&mut ChangeSetBody),
+    (what, args): (&str, &ChangeSetArgs),
+    customize: impl FnOnce(&mut ChangeSetBody),
 ) -> Result<(), Failure> {
-    let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| Kind::Fault.because(error.to_string()))?;
+    let path = NamespacePath::parse(&namespace.spec.path)
+        .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
     let mut body = ChangeSetBody::new(path);
-    ask(&mut body);
-    let nodes = Nodes::of(connection, Some(&namespace.spec.cluster_ref)).await?;
+    customize(&mut body);
+    let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let plan = nodes.client.plan_change_set(&body).await;
-    let plan = plan.map_err(|error| nodes.failure(what, &error))?;
-    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": changes(&plan),
+    let plan = plan.map_err(|error| nodes.to_failure(what, &error))?;
+    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": planned_changes(&plan),
         "expectedRevision": plan.expected_revision});
-    submit(connection, how.about(Some(what)).request(spec)?, how.wait).await
+    submit(
+        connection,
+        args.to_request_args(Some(what)).build_request(spec)?,
+        args.wait,
+    )
+    .await
 }
 
 /// The rollbacks and deletions of `plan`, each only valid while the key is as it was planned.
-pub(super) fn changes(plan: &PublishRequestView) -> Vec<Value> {
+pub(super) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
     let only = plan
         .key
         .iter()

@@ -7,9 +7,9 @@ use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind, kubernetes};
-use crate::text::plain;
-use crate::verdict::{self, Look, Patience};
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::outcome::{self, TimeoutArgs, WaitStep};
+use crate::text::sanitize;
 
 /// Which `ConfigSet`.
 #[derive(Clone, Debug, clap::Args)]
@@ -18,7 +18,7 @@ pub(crate) struct Resubmit {
     #[arg(value_name = "CONFIGSET")]
     name: String,
     #[command(flatten)]
-    patience: Patience,
+    patience: TimeoutArgs,
 }
 
 /// Makes the caller its editor, and waits until the cluster has answered.
@@ -27,13 +27,13 @@ pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), 
     let patch = json!({"metadata": {"annotations": {RESUBMIT: jiff::Timestamp::now().to_string()}}});
     let api = connection.api::<ConfigSet>();
     let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await;
-    let patched = patched.map_err(|error| kubernetes(&format!("resubmit {name}"), &error))?;
-    let look = |set: &ConfigSet| answer(set, patched.metadata.generation);
-    let told = verdict::follow(connection, name, "status", Some(args.patience.timeout), look).await?;
-    connection.print(&told.object, || format!("{}\n", told.sentence))
+    let patched = patched.map_err(|error| kube_failure(&format!("resubmit {name}"), &error))?;
+    let inspect = |set: &ConfigSet| resubmit_outcome(set, patched.metadata.generation);
+    let outcome = outcome::watch_until(connection, name, "status", Some(args.patience.timeout), inspect).await?;
+    connection.print(&outcome.object, || format!("{}\n", outcome.message))
 }
 
-fn answer(set: &ConfigSet, generation: Option<i64>) -> Look {
+fn resubmit_outcome(set: &ConfigSet, generation: Option<i64>) -> WaitStep {
     let status = set
         .status
         .iter()
@@ -42,8 +42,10 @@ fn answer(set: &ConfigSet, generation: Option<i64>) -> Look {
     let has = |type_: &str| conditions.iter().find(|condition| condition.type_ == type_);
     match has("Ready") {
         None => ControlFlow::Continue("waiting for the operator".to_owned()),
-        Some(ready) if has("Reconciling").is_some() => ControlFlow::Continue(plain(&ready.message)),
-        Some(ready) if has("Stalled").is_some() => ControlFlow::Break(Err(Kind::Refused.because(&ready.message))),
+        Some(ready) if has("Reconciling").is_some() => ControlFlow::Continue(sanitize(&ready.message)),
+        Some(ready) if has("Stalled").is_some() => {
+            ControlFlow::Break(Err(FailureKind::Rejected.with_message(&ready.message)))
+        }
         Some(ready) => ControlFlow::Break(Ok(ready.message.clone())),
     }
 }

@@ -8,19 +8,21 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::difference::{Difference, also_changes, describe};
+use crate::difference::{RequestDiff, describe, impact_line};
 use crate::failure::Failure;
-use crate::governance::{self, Address, Change, Governed, Standing, nothing_waits, waiting};
+use crate::governance::{
+    self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
+};
 use crate::output::{Format, write};
-use crate::person::Person;
-use crate::request::{check, held, is_final, requester, state, table};
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::request::{hold_reason, is_final, requester, state, table, verify_digest};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::user::KubernetesUser;
 
 /// Which requests.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Review {
     /// The request to show, or namespace/NAME or cluster/NAME for a governance change.
-    #[arg(add = ArgValueCandidates::new(candidates::decidable))]
+    #[arg(add = ArgValueCandidates::new(candidates::reviewable))]
     pub(super) name: Option<String>,
     /// List all open requests, including those that await others.
     #[arg(short, long, conflicts_with = "name")]
@@ -31,18 +33,22 @@ pub(crate) struct Review {
 pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Failure> {
     let output = connection.options.output;
     if let Some(name) = &args.name {
-        return match Address::parse(name)? {
+        return match GovernedRef::parse(name)? {
             None => show(connection, name).await,
-            Some(Address::Namespace(name)) => show_governance::<ConfigNamespace>(connection, &name).await,
-            Some(Address::Cluster(name)) => show_governance::<ConfmanCluster>(connection, &name).await,
+            Some(GovernedRef::Namespace(name)) => show_governance::<ConfigNamespace>(connection, &name).await,
+            Some(GovernedRef::Cluster(name)) => show_governance::<ConfmanCluster>(connection, &name).await,
         };
     }
-    let person = Person::of(connection).await?;
+    let user = KubernetesUser::current(connection).await?;
     let mut requests = connection.list::<PublishRequest>().await?;
-    requests.retain(|request| !is_final(request) && (args.all || waits_for(request, &person)));
+    requests.retain(|request| !is_final(request) && (args.all || awaits_user(request, &user)));
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
-    let mut governance = waiting(&connection.list::<ConfmanCluster>().await?, &person, args.all);
-    governance.extend(waiting(&connection.list::<ConfigNamespace>().await?, &person, args.all));
+    let mut governance = pending_loosenings(&connection.list::<ConfmanCluster>().await?, &user, args.all);
+    governance.extend(pending_loosenings(
+        &connection.list::<ConfigNamespace>().await?,
+        &user,
+        args.all,
+    ));
     output.print(&json!({"items": requests, "governance": governance}), || {
         let mut parts = vec![governance::table(&governance)];
         if !requests.is_empty() || governance.is_empty() {
@@ -55,44 +61,45 @@ pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Fa
 
 /// Shows looser governance that waits at an object.
 async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Result<(), Failure> {
-    let object = connection.named::<K>(name).await?;
-    let Standing { path, pending, .. } = object.standing();
-    let pending = pending.ok_or_else(|| nothing_waits(&object.address()))?;
-    let change = Change::of(connection, &object, pending).await?;
-    connection.print(&object, || change.describe(&object.address(), path, pending))
+    let object = connection.get::<K>(name).await?;
+    let GovernanceState { path, pending, .. } = object.governance_state();
+    let pending = pending.ok_or_else(|| nothing_pending_error(&object.qualified_name()))?;
+    let change = GovernanceDiff::load(connection, &object, pending).await?;
+    connection.print(&object, || change.describe(&object.qualified_name(), path, pending))
 }
 
 async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {
-    let object = connection.request(name).await?;
+    let object = connection.get_request(name).await?;
     match connection.options.output {
         format @ (Format::Json | Format::Yaml) => return format.print(&object, String::new),
         Format::Table | Format::Wide | Format::Markdown => {}
     }
-    let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
-    let difference = Difference::of(connection, &object).await;
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    let difference = RequestDiff::load(connection, &object).await;
     write(&describe(&object, &namespace.spec.path, &difference, Timestamp::now()))?;
-    write(&also_changes(connection, &object, &namespace).await)?;
+    write(&impact_line(connection, &object, &namespace).await)?;
     // What is decided was checked when it was: the rules of then made its digest.
     if is_final(&object) {
         Ok(())
     } else {
-        check(&object, &namespace).map(drop)
+        verify_digest(&object, &namespace).map(drop)
     }
 }
 
 /// Whether this person can do something about a request that is their turn. The cluster has the last word.
-pub(crate) fn waits_for(request: &PublishRequest, person: &Person) -> bool {
+pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bool {
     let Some(status) = &request.status else {
         return false;
     };
-    let has_a_hand = person.is(requester(request)) || request.spec.on_behalf_of.iter().any(|name| person.is(name));
-    let has_reviewed = status.reviews.iter().any(|review| person.is(&review.reviewer));
+    let is_contributor =
+        user.is_same_user(requester(request)) || request.spec.on_behalf_of.iter().any(|name| user.is_same_user(name));
+    let has_reviewed = status.reviews.iter().any(|review| user.is_same_user(&review.reviewer));
     // Where nobody is named, nobody has said that it is not for this person.
-    let is_eligible = status.eligible_approvers.is_empty() || person.is_among(&status.eligible_approvers);
+    let is_eligible = status.eligible_approvers.is_empty() || user.is_among(&status.eligible_approvers);
     match state(request) {
-        "PendingReview" => is_eligible && !has_a_hand && !has_reviewed,
+        "PendingReview" => is_eligible && !is_contributor && !has_reviewed,
         // Nobody approves their own change, and every publisher may put an approved one live.
-        "Approved" => held(status).is_none() && (is_eligible || has_a_hand),
+        "Approved" => hold_reason(status).is_none() && (is_eligible || is_contributor),
         _ => false,
     }
 }
@@ -114,11 +121,11 @@ mod tests {
     use crate::request::example;
 
     #[test]
-    fn who_asked_may_publish_what_others_have_approved() {
+    fn approved_request_awaits_requester_and_approvers() {
         let waits = |state: &str, name: &str| {
             let (request, _) = example(&json!({"state": state, "eligibleApprovers": ["user:bob"]}));
             let (name, groups) = (name.to_owned(), Vec::new());
-            waits_for(&request, &Person { name, groups })
+            awaits_user(&request, &KubernetesUser { name, groups })
         };
         assert!(!waits("PendingReview", "ada") && waits("Approved", "ada"));
         assert!(waits("PendingReview", "bob") && waits("Approved", "bob"));
@@ -126,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn an_open_request_whose_key_has_changed_is_listed_as_outdated() {
+    fn open_request_with_changed_key_lists_as_outdated() {
         let listed = |state: &str| {
             let outdated = json!({"type": "Approved", "status": "Unknown", "reason": "Outdated",
                 "message": "version 2 is live", "lastTransitionTime": "2026-01-02T03:04:05Z"});

@@ -3,12 +3,12 @@
 use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
-use super::submit::{Wait, submit};
+use super::submit::{WaitArgs, submit};
 use crate::candidates;
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::place::Place;
-use crate::value::{About, declared};
+use crate::location::ConfigLocation;
+use crate::value::{RequestArgs, object_and_key};
 
 /// Which version.
 #[derive(Clone, Debug, clap::Args)]
@@ -20,15 +20,15 @@ pub(crate) struct Rollback {
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..))]
     to_version: u32,
     #[command(flatten)]
-    about: About,
+    about: RequestArgs,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitArgs,
 }
 
 /// Submits it.
 pub(crate) async fn run(connection: &Connection, args: &Rollback) -> Result<(), Failure> {
-    let (object, key) = declared(&Place::find(connection, &args.key).await?)?;
+    let (object, key) = object_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
     let spec =
         json!({"namespaceRef": {"name": object}, "key": key, "operation": "Rollback", "toVersion": args.to_version});
-    submit(connection, args.about.request(spec)?, args.wait).await
+    submit(connection, args.about.build_request(spec)?, args.wait).await
 }

@@ -10,26 +10,26 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::place::Place;
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
 use crate::request::{is_final, table};
-use crate::suggested::KUBECTL_CONFMAN;
-use crate::table::{BAD, Cell, GOOD, QUIET, Table, WAITING};
-use crate::text::{bytes, plain};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::table::{BAD, Cell, DIM, GOOD, Table, WAITING};
+use crate::text::{format_bytes, sanitize};
 
 /// Everything of a Kubernetes namespace.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Status {
-    clusters: Vec<Cluster>,
+struct StatusReport {
+    clusters: Vec<ClusterReport>,
     namespaces: Vec<ConfigNamespace>,
     open_requests: Vec<PublishRequest>,
 }
 
 /// A cluster as its object says it is, and as its nodes do.
 #[derive(Serialize)]
-struct Cluster {
+struct ClusterReport {
     object: ConfmanCluster,
     /// What its nodes say of each other, if the caller may ask them.
     nodes: Option<ClusterStatusView>,
@@ -44,27 +44,27 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         vec![connection.cluster(None).await?]
     } else {
         let mut here = connection.list::<ConfmanCluster>().await?;
-        here.extend(connection.clusters_elsewhere(&namespaces).await);
+        here.extend(connection.external_clusters(&namespaces).await);
         here
     };
     let mut clusters = Vec::new();
     for object in objects {
-        let (nodes, note) = match ask(connection, &object).await {
+        let (nodes, note) = match fetch_node_status(connection, &object).await {
             Ok(nodes) => (Some(nodes), None),
             Err(why) => (None, Some(why)),
         };
-        clusters.push(Cluster { object, nodes, note });
+        clusters.push(ClusterReport { object, nodes, note });
     }
     let mut open_requests = connection.list::<PublishRequest>().await?;
     open_requests.retain(|request| !is_final(request));
     if clusters.is_empty() && namespaces.is_empty() {
-        return Err(Kind::NotFound.because(format!(
+        return Err(FailureKind::NotFound.with_message(format!(
             "namespace {} has neither a ConfmanCluster nor a ConfigNamespace.\n{}",
             connection.namespace,
-            connection.elsewhere().await
+            connection.other_namespaces_hint().await
         )));
     }
-    let status = Status {
+    let status = StatusReport {
         clusters,
         namespaces,
         open_requests,
@@ -73,32 +73,32 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
 }
 
 /// What nodes say of themselves is for admins of the whole cluster: without it the rest is still worth showing.
-async fn ask(connection: &Connection, cluster: &ConfmanCluster) -> Result<ClusterStatusView, String> {
+async fn fetch_node_status(connection: &Connection, cluster: &ConfmanCluster) -> Result<ClusterStatusView, String> {
     let unavailable = |_| format!("lag and disks cannot be shown: `{KUBECTL_CONFMAN} doctor` says why");
-    let root = Place {
+    let root = ConfigLocation {
         namespace: NamespacePath::root(),
         key: None,
         object: None,
     };
-    let nodes = Nodes::of_cluster(connection, cluster, Some(&root)).await;
+    let nodes = NodeConnection::for_cluster(connection, cluster, Some(&root)).await;
     let nodes = nodes.map_err(unavailable)?;
-    let answer = nodes.client.cluster_status().await;
-    answer.map_err(
+    let response = nodes.client.cluster_status().await;
+    response.map_err(
         |error: ClientError| match error.problem().map(|problem| problem.status) {
             Some(403 | 404) => "lag and disks are shown to admins of /".to_owned(),
-            Some(_) | None => plain(&nodes.failure("query the nodes", &error).message),
+            Some(_) | None => sanitize(&nodes.to_failure("query the nodes", &error).message),
         },
     )
 }
 
-fn render(status: &Status, now: Timestamp) -> String {
+fn render(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
     for cluster in &status.clusters {
-        parts.push(summary(&cluster.object));
-        parts.push(nodes(cluster));
+        parts.push(cluster_table(&cluster.object));
+        parts.push(node_table(cluster));
     }
     if !status.namespaces.is_empty() {
-        parts.push(namespaces(&status.namespaces));
+        parts.push(namespace_table(&status.namespaces));
     }
     parts.push(match status.open_requests.as_slice() {
         [] => "No request is open.\n".to_owned(),
@@ -107,11 +107,11 @@ fn render(status: &Status, now: Timestamp) -> String {
     parts.join("\n")
 }
 
-fn summary(cluster: &ConfmanCluster) -> String {
+fn cluster_table(cluster: &ConfmanCluster) -> String {
     let status = cluster.status.clone().unwrap_or_default();
     let mut table = Table::new(&["CLUSTER", "READY", "NODES", "LEADER", "TERM", "REASON"]);
-    let [ready, reason] = ready(&status.conditions);
-    table.row([
+    let [ready, reason] = ready_cells(&status.conditions);
+    table.add_row([
         cluster.name_any().into(),
         ready,
         format!(
@@ -128,7 +128,7 @@ fn summary(cluster: &ConfmanCluster) -> String {
 }
 
 /// `True` or what stands in its place, and why, or a freeze and what waits for another admin.
-fn ready(conditions: &[Condition]) -> [Cell; 2] {
+fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
     let found = conditions.iter().find(|condition| condition.type_ == "Ready");
     let is_pending = |condition: &&Condition| condition.type_ == "GovernancePending" && condition.status == "True";
     let pending = conditions
@@ -155,7 +155,7 @@ fn ready(conditions: &[Condition]) -> [Cell; 2] {
     }
 }
 
-fn nodes(cluster: &Cluster) -> String {
+fn node_table(cluster: &ClusterReport) -> String {
     let mut table = Table::new(&["NODE", "ROLE", "LAG", "DISK FREE", "VERSION"]);
     let status = cluster.object.status.as_ref();
     for member in status.iter().flat_map(|status| &status.members) {
@@ -171,24 +171,24 @@ fn nodes(cluster: &Cluster) -> String {
             None if view.is_some() => Cell::styled("does not answer", BAD),
             None => "".into(),
         };
-        table.row([
+        table.add_row([
             member.name.as_str().into(),
             member.role.as_str().into(),
             lag,
-            Cell::optional(report.map(|report| bytes(report.disk.free_bytes))),
+            Cell::optional(report.map(|report| format_bytes(report.disk.free_bytes))),
             member.version.clone().unwrap_or_default().into(),
         ]);
     }
-    let note = cluster.note.as_ref().map(|note| format!("{QUIET}{note}{QUIET:#}\n"));
+    let note = cluster.note.as_ref().map(|note| format!("{DIM}{note}{DIM:#}\n"));
     table.to_string() + &note.unwrap_or_default()
 }
 
-fn namespaces(namespaces: &[ConfigNamespace]) -> String {
+fn namespace_table(namespaces: &[ConfigNamespace]) -> String {
     let mut table = Table::new(&["NAMESPACE", "PATH", "CLUSTER", "READY", "REASON"]);
     for namespace in namespaces {
         let conditions = namespace.status.as_ref().map(|status| status.conditions.as_slice());
-        let [ready, reason] = ready(conditions.unwrap_or_default());
-        table.row([
+        let [ready, reason] = ready_cells(conditions.unwrap_or_default());
+        table.add_row([
             namespace.name_any().into(),
             namespace.spec.path.as_str().into(),
             namespace.spec.cluster_ref.name.as_str().into(),
@@ -207,7 +207,7 @@ mod tests {
     use crate::request::example;
 
     #[test]
-    fn a_cluster_in_trouble_shows_where() {
+    fn degraded_cluster_shows_lagging_and_unreachable_nodes() {
         let condition = |status: &str, reason: &str, message: &str| {
             json!([{"type": "Ready", "status": status, "reason": reason, "message": message,
                 "lastTransitionTime": "2026-01-02T03:04:05Z"}])
@@ -236,8 +236,8 @@ mod tests {
         loosened.status = serde_json::from_value(json!({"conditions": [{"type": "GovernancePending", "status": "True",
             "reason": "WaitingForReviews", "message": "another admin must agree", "lastTransitionTime": "2026-01-02T03:04:05Z"}]}))
         .expect("a status");
-        let status = Status {
-            clusters: vec![Cluster {
+        let status = StatusReport {
+            clusters: vec![ClusterReport {
                 object: serde_json::from_value(object).expect("a cluster"),
                 nodes: Some(serde_json::from_value(nodes).expect("a status")),
                 note: None,

@@ -8,63 +8,65 @@ use kube::api::PostParams;
 
 use super::withdraw::delete;
 use crate::connection::Connection;
-use crate::difference::effective_in_status;
-use crate::failure::{Failure, Kind, kubernetes};
-use crate::output::tell;
-use crate::request::{approvals, is_final, is_refused, is_repeated, tell_effective, who_can_approve};
+use crate::difference::status_effective_lines;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::outcome::{self, WaitOutcome, parse_duration};
+use crate::output::print_notice;
+use crate::request::{
+    approvers_clause, format_approvals, is_duplicate, is_final, is_submission_rejected, print_effective,
+};
 use crate::terms::TermOptions;
-use crate::value::{About, Change};
-use crate::verdict::{self, Told, parse_duration};
+use crate::value::{ChangeArgs, RequestArgs};
 use crate::{delivery, draft, warnings};
 
 /// The cluster takes a request within a moment, or says why not.
-const ACCEPTED_WITHIN: Duration = Duration::from_secs(30);
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The same change may be asked for so many times while the earlier requests are still there.
-const MOST_ALIKE: u32 = 100;
+const MAX_IDENTICAL_REQUESTS: u32 = 100;
 
 /// What is asked for.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Submit {
     #[command(flatten)]
-    pub(super) change: Change,
+    pub(super) change: ChangeArgs,
     /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and values over
     /// 128 KiB.
     #[arg(long, conflicts_with = "delete")]
     pub(super) draft: bool,
     #[command(flatten)]
-    pub(crate) wait: Wait,
+    pub(crate) wait: WaitArgs,
 }
 
 /// The options of a command that works out a change set.
 #[derive(Clone, Debug, clap::Args)]
-pub(crate) struct How {
+pub(crate) struct ChangeSetArgs {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
     #[arg(short, long)]
     reason: Option<String>,
     #[command(flatten)]
     terms: TermOptions,
     #[command(flatten)]
-    pub(crate) wait: Wait,
+    pub(crate) wait: WaitArgs,
 }
 
-impl How {
+impl ChangeSetArgs {
     /// What the request says besides its changes.
-    pub(super) fn about(&self, default_reason: Option<&str>) -> About {
-        About {
+    pub(super) fn to_request_args(&self, default_reason: Option<&str>) -> RequestArgs {
+        RequestArgs {
             reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
             terms: self.terms,
-            ..About::default()
+            ..RequestArgs::default()
         }
     }
 }
 
 /// Whether to wait for the others.
 #[derive(Clone, Copy, Debug, clap::Args)]
-pub(crate) struct Wait {
+pub(crate) struct WaitArgs {
     /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
     /// if it is rejected or undone, or the rollout fails.
     #[arg(short, long, value_name = "UNTIL", num_args = 0..=1, require_equals = true, default_missing_value = "published")]
-    pub(super) wait: Option<Until>,
+    pub(super) wait: Option<WaitUntil>,
     /// Maximum time to wait, such as 30m. Default: no limit.
     #[arg(long, requires = "wait", value_parser = parse_duration)]
     pub(super) timeout: Option<Duration>,
@@ -72,7 +74,7 @@ pub(crate) struct Wait {
 
 /// What to wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(super) enum Until {
+pub(super) enum WaitUntil {
     Published,
     Delivered,
 }
@@ -82,65 +84,68 @@ pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Fa
     let request = if args.draft {
         draft::request(connection, &args.change).await?
     } else {
-        args.change.request(&connection.options).await?
+        args.change.build_request(&connection.options).await?
     };
     submit(connection, request, args.wait).await
 }
 
 /// Makes the object, waits until the cluster has taken it, and with `wait` until it is decided or delivered.
-pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: Wait) -> Result<(), Failure> {
-    if wait.wait == Some(Until::Delivered) {
+pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: WaitArgs) -> Result<(), Failure> {
+    if wait.wait == Some(WaitUntil::Delivered) {
         delivery::check_rollout(connection, &request).await?;
     }
     let accepted = Box::pin(open(connection, request)).await?;
     let name = accepted.object.name_any();
-    tell_effective(effective_in_status(&accepted.object));
-    warnings::tell_all(&warnings::of_object(&accepted.object));
+    print_effective(status_effective_lines(&accepted.object));
+    warnings::print_all(&warnings::from_object(&accepted.object));
     let is_open = !is_final(&accepted.object);
     if wait.wait.is_some() && is_open {
-        tell(&accepted.sentence);
+        print_notice(&accepted.message);
     }
-    let told = match wait.wait {
-        Some(Until::Delivered) => {
-            verdict::follow(
+    let outcome = match wait.wait {
+        Some(WaitUntil::Delivered) => {
+            outcome::watch_until(
                 connection,
                 &name,
                 &format!("explain {name}"),
                 wait.timeout,
-                delivery::look,
+                delivery::delivery_outcome,
             )
             .await?
         }
-        Some(Until::Published) if is_open => {
-            verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?
+        Some(WaitUntil::Published) if is_open => {
+            outcome::wait_for_request(connection, &name, wait.timeout, outcome::final_outcome).await?
         }
-        Some(Until::Published) | None => accepted,
+        Some(WaitUntil::Published) | None => accepted,
     };
-    connection.print(&told.object, || told.sentence.clone() + "\n")
+    connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
 /// Creates the object, and waits until the cluster has taken it.
-pub(super) async fn open(connection: &Connection, request: PublishRequest) -> Result<Told<PublishRequest>, Failure> {
+pub(super) async fn open(
+    connection: &Connection,
+    request: PublishRequest,
+) -> Result<WaitOutcome<PublishRequest>, Failure> {
     let (mut name, mut is_new) = create(connection, request.clone()).await?;
-    let mut accepted = accepted(connection, &name).await;
+    let mut accepted = wait_until_accepted(connection, &name).await;
     // A manifest that is applied again asks for nothing new. Whoever types it again does, also when the request of then is gone.
-    let mut repeated = Vec::new();
+    let mut duplicates = Vec::new();
     while is_new
-        && let Ok(told) = &accepted
-        && is_repeated(&told.object)
+        && let Ok(outcome) = &accepted
+        && is_duplicate(&outcome.object)
     {
-        repeated.push(told.object.clone());
+        duplicates.push(outcome.object.clone());
         match create(connection, request.clone()).await {
             Ok(next) => {
                 (name, is_new) = next;
-                accepted = self::accepted(connection, &name).await;
+                accepted = self::wait_until_accepted(connection, &name).await;
             }
             Err(failure) => (is_new, accepted) = (false, Err(failure)),
         }
     }
-    for object in repeated {
+    for object in duplicates {
         if let Err(failure) = delete(connection, &object).await {
-            tell(&format!(
+            print_notice(&format!(
                 "{} may still be there: {}",
                 object.name_any(),
                 failure.message
@@ -148,36 +153,36 @@ pub(super) async fn open(connection: &Connection, request: PublishRequest) -> Re
         }
     }
     if accepted.is_err() && is_new {
-        discard(connection, &name).await;
+        delete_if_rejected(connection, &name).await;
     }
     accepted
 }
 
 /// Waits until the cluster has taken the request `name`, or has refused it.
-async fn accepted(connection: &Connection, name: &str) -> Result<Told<PublishRequest>, Failure> {
-    verdict::wait(connection, name, Some(ACCEPTED_WITHIN), |object| {
+async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<WaitOutcome<PublishRequest>, Failure> {
+    outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
         let waiting = || {
             let status = object.status.as_ref().filter(|status| status.digest.is_some())?;
             Some(Ok(format!(
                 "{name}: {} approvals{}",
-                approvals(status),
-                who_can_approve(status)
+                format_approvals(status),
+                approvers_clause(status)
             )))
         };
-        verdict::of_request(object).or_else(waiting)
+        outcome::final_outcome(object).or_else(waiting)
     })
     .await
 }
 
 /// Deletes a request that was refused: the cluster would be asked again, and might take it when nobody expects that any more.
-async fn discard(connection: &Connection, name: &str) {
-    let deleted = match connection.request(name).await {
-        Ok(object) if is_refused(&object) => delete(connection, &object).await,
+async fn delete_if_rejected(connection: &Connection, name: &str) {
+    let deleted = match connection.get_request(name).await {
+        Ok(object) if is_submission_rejected(&object) => delete(connection, &object).await,
         Ok(_) => return,
         Err(failure) => Err(failure),
     };
     if let Err(failure) = deleted {
-        tell(&format!("{name} may still be there: {}", failure.message));
+        print_notice(&format!("{name} may still be there: {}", failure.message));
     }
 }
 
@@ -185,23 +190,23 @@ async fn discard(connection: &Connection, name: &str) {
 /// one; by one that is decided or was refused, this is another try and gets a number. Says whether it was made.
 async fn create(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
     let api = connection.api::<PublishRequest>();
-    let content = request.name_any();
-    for number in 2..=MOST_ALIKE {
+    let base_name = request.name_any();
+    for number in 2..=MAX_IDENTICAL_REQUESTS {
         let name = request.name_any();
         match api.create(&PostParams::default(), &request).await {
             Ok(_) => return Ok((name, true)),
             Err(kube::Error::Api(status)) if status.code == 409 && status.reason == "AlreadyExists" => {
-                let there = connection.request(&name).await?;
-                if !is_final(&there) && !is_refused(&there) {
-                    tell(&format!("{name} already requests this change"));
+                let existing = connection.get_request(&name).await?;
+                if !is_final(&existing) && !is_submission_rejected(&existing) {
+                    print_notice(&format!("{name} already requests this change"));
                     return Ok((name, false));
                 }
-                request.metadata.name = Some(format!("{content}-{number}"));
+                request.metadata.name = Some(format!("{base_name}-{number}"));
             }
-            Err(error) => return Err(kubernetes(&format!("submit {name}"), &error)),
+            Err(error) => return Err(kube_failure(&format!("submit {name}"), &error)),
         }
     }
-    Err(Kind::Refused.because(format!(
-        "this change was submitted {MOST_ALIKE} times, and every request still exists: delete some of {content}-…"
+    Err(FailureKind::Rejected.with_message(format!(
+        "this change was submitted {MAX_IDENTICAL_REQUESTS} times, and every request still exists: delete some of {base_name}-…"
     )))
 }

@@ -11,9 +11,9 @@ use serde_json::json;
 use crate::candidates;
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::nodes::{Nodes, all};
-use crate::place::Place;
-use crate::table::{QUIET, STRONG};
+use crate::location::ConfigLocation;
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::table::{BOLD, DIM};
 
 /// Where to begin.
 #[derive(Clone, Debug, clap::Args)]
@@ -25,18 +25,18 @@ pub(crate) struct Tree {
 
 /// Shows what the caller may read.
 pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Failure> {
-    let place = Place::find_or_all(connection, args.top.as_deref()).await?;
-    let top = place.as_namespace()?;
-    let nodes = Nodes::at(connection, &place).await?;
-    let failed = |error| nodes.failure(&format!("read what is below {top}"), &error);
+    let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
+    let top = location.as_namespace()?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let failed = |error| nodes.to_failure(&format!("read what is below {top}"), &error);
     let below = KeyFilter {
         prefix: None,
         recursive: true,
     };
-    let keys = all(async |paging| nodes.client.keys(&top, &below, &paging).await)
+    let keys = collect_pages(async |paging| nodes.client.keys(&top, &below, &paging).await)
         .await
         .map_err(failed)?;
-    let namespaces = all(async |paging| nodes.client.namespaces(&paging).await)
+    let namespaces = collect_pages(async |paging| nodes.client.namespaces(&paging).await)
         .await
         .map_err(failed)?;
     let paths = namespaces.iter().map(|namespace| &namespace.path);
@@ -52,7 +52,7 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
 
 /// One namespace with its keys, then the namespaces below it.
 fn draw(top: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
-    let mut text = format!("{STRONG}{top}{STRONG:#}\n");
+    let mut text = format!("{BOLD}{top}{BOLD:#}\n");
     draw_below(top, "", branches, &mut text);
     text
 }
@@ -65,20 +65,20 @@ fn draw_below(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView
         .collect();
     let count = keys.len() + children.len();
     let width = keys.iter().map(|key| key.key.as_str().len()).max().unwrap_or_default();
-    let arm = |index: usize| if index + 1 == count { "└── " } else { "├── " };
+    let connector = |index: usize| if index + 1 == count { "└── " } else { "├── " };
     for (index, key) in keys.iter().enumerate() {
-        let about = format!("{}, version {}", key.value_type, key.version);
+        let details = format!("{}, version {}", key.value_type, key.version);
         // Writing to a string does not fail.
         let _ = writeln!(
             text,
-            "{indent}{}{:width$}   {QUIET}{about}{QUIET:#}",
-            arm(index),
+            "{indent}{}{:width$}   {DIM}{details}{DIM:#}",
+            connector(index),
             key.key.as_str()
         );
     }
     for (index, child) in (keys.len()..).zip(children) {
         let name = child.strip_prefix(path).unwrap_or(child).trim_start_matches('/');
-        let _ = writeln!(text, "{indent}{}{STRONG}{name}/{STRONG:#}", arm(index));
+        let _ = writeln!(text, "{indent}{}{BOLD}{name}/{BOLD:#}", connector(index));
         let deeper = if index + 1 == count { "    " } else { "│   " };
         draw_below(child, &format!("{indent}{deeper}"), branches, text);
     }
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_come_before_the_namespaces_below() {
+    fn keys_are_drawn_before_child_namespaces() {
         let key = |namespace: &str, key: &str| -> KeyView {
             let digest = format!("sha256:{}", "0".repeat(64));
             let view = json!({"namespace": namespace, "key": key, "type": "number", "version": 3, "digest": digest,

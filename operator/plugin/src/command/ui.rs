@@ -28,15 +28,15 @@ use tokio::net::TcpListener;
 use tokio::task::{LocalSet, spawn_local};
 
 use self::backend::Backend;
-use self::guard::Guard;
+use self::guard::SessionGuard;
 use self::reply::Reply;
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 use crate::kubeconfig;
-use crate::output::{tell, write};
+use crate::output::{print_notice, write};
 
 /// Lists the `ConfigSet` objects of a config namespace, which nodes do not know.
-const CONFIG_SETS: &str = "/ui/config-sets";
+const CONFIG_SETS_PATH: &str = "/ui/config-sets";
 
 /// Where to serve.
 #[derive(Clone, Debug, clap::Args)]
@@ -50,7 +50,7 @@ pub(crate) struct Ui {
 }
 
 struct Server {
-    guard: Guard,
+    guard: SessionGuard,
     backend: Backend,
     login: Login,
 }
@@ -62,20 +62,21 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
     let context = context.or_else(|| kubeconfig::current_context(options.kubeconfig.as_deref()));
     let backend = Backend::connect(connection).await?;
     let caller = backend.nodes().whoami().await?;
-    let unable = |error| Kind::Fault.because(format!("cannot listen on 127.0.0.1:{}: {error}", args.port));
+    let listen_error =
+        |error| FailureKind::Runtime.with_message(format!("cannot listen on 127.0.0.1:{}: {error}", args.port));
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port))
         .await
-        .map_err(unable)?;
-    let origin = format!("http://{}", listener.local_addr().map_err(unable)?);
+        .map_err(listen_error)?;
+    let origin = format!("http://{}", listener.local_addr().map_err(listen_error)?);
     let server = Rc::new(Server {
-        guard: Guard::new()?,
+        guard: SessionGuard::new()?,
         backend,
         login: Login::Kubectl {
             context: context.unwrap_or_default(),
         },
     });
     write(&format!("{origin}{}\n", server.guard.link()))?;
-    tell(&crate::text::plain(&format!(
+    print_notice(&crate::text::sanitize(&format!(
         "Whoever has this link acts as {} until you press Ctrl-C.",
         caller.principal
     )));
@@ -108,7 +109,7 @@ async fn accept(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure
         let service = service_fn(move |request| {
             let server = Rc::clone(&server);
             async move {
-                let reply = Box::pin(server.answer(request)).await;
+                let reply = Box::pin(server.handle(request)).await;
                 Ok::<_, Infallible>(reply.unwrap_or_else(|problem| reply::problem(&problem)))
             }
         });
@@ -121,12 +122,12 @@ async fn accept(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure
 }
 
 impl Server {
-    async fn answer(&self, request: Request<Incoming>) -> Result<Reply, Problem> {
+    async fn handle(&self, request: Request<Incoming>) -> Result<Reply, Problem> {
         let (head, body) = request.into_parts();
         let path = head.uri.path();
-        guard::check_site(&head.headers)?;
-        if head.method == Method::GET && !path.starts_with("/api/") && path != CONFIG_SETS {
-            let response = match self.guard.launch(path, Instant::now()) {
+        guard::check_origin(&head.headers)?;
+        if head.method == Method::GET && !path.starts_with("/api/") && path != CONFIG_SETS_PATH {
+            let response = match self.guard.redeem_launch_path(path, Instant::now()) {
                 Some(link) => confman_console::redirect(&link),
                 None => confman_console::respond(path, &head.headers, &self.login),
             };
@@ -136,7 +137,7 @@ impl Server {
         let body = Limited::new(body, limits::BODY.value).collect().await;
         let too_large = |_| Problem::new(ProblemType::TooLarge, "the body is too large").limit(limits::BODY.text());
         let request: Request<Bytes> = Request::from_parts(head, body.map_err(too_large)?.to_bytes());
-        if request.uri().path() == CONFIG_SETS {
+        if request.uri().path() == CONFIG_SETS_PATH {
             return kubernetes::config_sets(&self.backend, request.uri()).await;
         }
         if request.uri().path().starts_with(PREFIX) {
@@ -145,10 +146,10 @@ impl Server {
                 "the console's files are read-only",
             ));
         }
-        match kubernetes::write(&self.backend, &request).await? {
+        match kubernetes::handle_write(&self.backend, &request).await? {
             Some(reply) => Ok(reply),
-            None if delivery::is_for(&request) => {
-                delivery::add(&self.backend, self.backend.relay(&request).await?).await
+            None if delivery::applies_to(&request) => {
+                delivery::add_to_response(&self.backend, self.backend.relay(&request).await?).await
             }
             None => self.backend.relay(&request).await,
         }

@@ -6,49 +6,50 @@ use confman_translate::terms;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::decide::{Consent, decide, digest_of, is_confirmed, is_read};
+use super::decide::{DecisionArgs, check_reviewed_digest, confirm, status_digest, submit_decision};
 use crate::connection::Connection;
-use crate::difference::{Difference, describe};
-use crate::failure::{Failure, Kind};
+use crate::difference::{RequestDiff, describe};
+use crate::failure::{Failure, FailureKind};
+use crate::outcome::Decision;
 use crate::output::write;
-use crate::request::check;
-use crate::verdict::Decision;
-use crate::{candidates, chosen};
+use crate::request::verify_digest;
+use crate::{candidates, select};
 
 /// Which request, and how sure the caller is.
 #[derive(Clone, Debug, clap::Args)]
 #[command(mut_arg("name", |name| name
     .help("Name of the published request. Default: the only one that can be undone")
-    .add(ArgValueCandidates::new(candidates::undoable))))]
+    .add(ArgValueCandidates::new(candidates::undoable_requests))))]
 pub(crate) struct Undo {
     #[command(flatten)]
-    pub(super) consent: Consent,
+    pub(super) consent: DecisionArgs,
 }
 
 /// Shows what is restored, asks, and undoes exactly that request.
-pub(crate) async fn run(connection: &Connection, consent: &Consent) -> Result<(), Failure> {
-    let given = consent.deciding(Decision::Undo);
-    if given.name.is_some_and(|name| name.contains('/')) {
-        return Err(Kind::Usage.because("give the name of a published request; governance changes cannot be undone"));
+pub(crate) async fn run(connection: &Connection, args: &DecisionArgs) -> Result<(), Failure> {
+    let input = args.to_input(Decision::Undo);
+    if input.name.is_some_and(|name| name.contains('/')) {
+        return Err(FailureKind::Usage
+            .with_message("give the name of a published request; governance changes cannot be undone"));
     }
-    let object = chosen::undoable(connection, given.name).await?;
-    let (name, digest) = (object.name_any(), digest_of(&object));
+    let object = select::undoable_request(connection, input.name).await?;
+    let (name, digest) = (object.name_any(), status_digest(&object));
     check_window(&object)?;
-    let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
-    check(&object, &namespace)?;
-    is_read(given.digest, &name, &digest)?;
-    if given.asks {
-        let restored = Difference::in_status(&object).inverse();
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    verify_digest(&object, &namespace)?;
+    check_reviewed_digest(input.digest, &name, &digest)?;
+    if input.prompt {
+        let restored = RequestDiff::from_status(&object).inverse();
         write(&describe(&object, &namespace.spec.path, &restored, Timestamp::now()))?;
-        if !is_confirmed(Decision::Undo, &name, &digest)? {
-            return Err(Kind::Refused.because("nothing was undone"));
+        if !confirm(Decision::Undo, &name, &digest)? {
+            return Err(FailureKind::Rejected.with_message("nothing was undone"));
         }
     }
-    decide(connection, &object, Decision::Undo, &digest, given.remark).await
+    submit_decision(connection, &object, Decision::Undo, &digest, input.options).await
 }
 
 fn check_window(object: &PublishRequest) -> Result<(), Failure> {
     let status = object.status.clone().unwrap_or_default();
     terms::check_undoable(&status, crate::terms::now())
-        .map_err(|why| Kind::Refused.because(format!("cannot undo {}: {why}", object.name_any())))
+        .map_err(|why| FailureKind::Rejected.with_message(format!("cannot undo {}: {why}", object.name_any())))
 }

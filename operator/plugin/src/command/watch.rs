@@ -6,13 +6,13 @@ use confman_api::watch::{ChangeKind, ChangeView};
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::nodes::Nodes;
-use crate::output::{tell, write};
-use crate::place::Place;
-use crate::suggested::KUBECTL_CONFMAN;
-use crate::table::{GOOD, QUIET, WAITING};
-use crate::text::{excerpt, plain};
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::nodes::NodeConnection;
+use crate::output::{print_notice, write};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::table::{DIM, GOOD, WAITING};
+use crate::text::{excerpt, sanitize};
 
 /// Of what.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,9 +27,9 @@ pub(crate) struct Watch {
 
 /// Prints one line for each change; with -o json or yaml one JSON object a line.
 pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Failure> {
-    let place = Place::find_or_all(connection, args.top.as_deref()).await?;
-    let nodes = Nodes::at(connection, &place).await?;
-    let namespace = place.as_namespace()?;
+    let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
+    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let namespace = location.as_namespace()?;
     let kinds = if args.values {
         vec![ChangeKind::Values]
     } else {
@@ -44,23 +44,24 @@ pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Fai
     });
     loop {
         let next = watch.next().await;
-        match next.map_err(|error| nodes.failure(&format!("watch {namespace}"), &error))? {
-            WatchEvent::Ready(_) => tell(&format!("{QUIET}Watching {namespace}; press Ctrl-C to stop{QUIET:#}")),
-            WatchEvent::Reset(_) => tell(&format!(
+        match next.map_err(|error| nodes.to_failure(&format!("watch {namespace}"), &error))? {
+            WatchEvent::Ready(_) => print_notice(&format!("{DIM}Watching {namespace}; press Ctrl-C to stop{DIM:#}")),
+            WatchEvent::Reset(_) => print_notice(&format!(
                 "Changes may have been missed here: {KUBECTL_CONFMAN} audit shows them all"
             )),
-            WatchEvent::Change(_, change) if connection.options.output.is_data() => {
-                let unwritable = |error| Kind::Fault.because(format!("the change cannot be printed: {error}"));
+            WatchEvent::Change(_, change) if connection.options.output.is_machine_readable() => {
+                let unwritable =
+                    |error| FailureKind::Runtime.with_message(format!("the change cannot be printed: {error}"));
                 write(&(serde_json::to_string(&change).map_err(unwritable)? + "\n"))?;
             }
-            WatchEvent::Change(_, change) => write(&line(&change))?,
+            WatchEvent::Change(_, change) => write(&format_change(&change))?,
         }
     }
 }
 
-fn line(change: &ChangeView) -> String {
-    let place = change.key.as_ref().map(|key| change.namespace.join(key));
-    let place = place.unwrap_or_else(|| change.namespace.to_string());
+fn format_change(change: &ChangeView) -> String {
+    let location = change.key.as_ref().map(|key| change.namespace.join(key));
+    let location = location.unwrap_or_else(|| change.namespace.to_string());
     let action = serde_json::to_value(change.action).unwrap_or_default();
     let action = action.as_str().unwrap_or_default();
     let style = if ChangeKind::of(change.action) == ChangeKind::Values {
@@ -75,10 +76,10 @@ fn line(change: &ChangeView) -> String {
     let value = change
         .value
         .as_ref()
-        .map(|value| format!(": {}", plain(&excerpt(value.get(), 80))));
+        .map(|value| format!(": {}", sanitize(&excerpt(value.get(), 80))));
     let time = change.time;
     format!(
-        "{QUIET}{time}{QUIET:#} {style}{action}{style:#} {place}{version}{}\n",
+        "{DIM}{time}{DIM:#} {style}{action}{style:#} {location}{version}{}\n",
         value.unwrap_or_default()
     )
 }

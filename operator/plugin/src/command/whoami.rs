@@ -4,18 +4,18 @@ use confman_api::whoami::{CredentialKind, WhoamiView};
 
 use crate::connection::{Connection, Options};
 use crate::failure::Failure;
-use crate::nodes::Nodes;
-use crate::request::labelled;
+use crate::nodes::NodeConnection;
+use crate::request::format_fields;
 use crate::table::Table;
-use crate::text::plain;
+use crate::text::sanitize;
 
 /// Prints subject, kind and roles; with -o json or yaml the node's answer.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
-    show(&connection.options, &Nodes::of(connection, None).await?).await
+    show(&connection.options, &NodeConnection::connect(connection, None).await?).await
 }
 
 /// The same with these nodes.
-pub(super) async fn show(options: &Options, nodes: &Nodes) -> Result<(), Failure> {
+pub(super) async fn show(options: &Options, nodes: &NodeConnection) -> Result<(), Failure> {
     let caller = nodes.whoami().await?;
     options.output.print(&caller, || render(&caller))
 }
@@ -40,7 +40,7 @@ fn render(caller: &WhoamiView) -> String {
     } else {
         groups.join(", ")
     };
-    let mut parts = vec![labelled([
+    let mut parts = vec![format_fields([
         ("Subject", caller.principal.to_string()),
         ("Login", login.unwrap_or_default()),
         ("Kind", kind.to_owned()),
@@ -48,18 +48,18 @@ fn render(caller: &WhoamiView) -> String {
         ("Credential", credential.to_owned()),
     ])];
     parts.push(if caller.roles.is_empty() {
-        plain(&format!(
+        sanitize(&format!(
             "No roles. An admin grants one by adding {} to spec.roles of a ConfigNamespace.\n",
             caller.principal
         ))
     } else {
         let mut table = Table::new(&["NAMESPACE", "ROLE"]);
-        for held in &caller.roles {
-            table.row([held.namespace.as_str().into(), held.role.to_string().into()]);
+        for grant in &caller.roles {
+            table.add_row([grant.namespace.as_str().into(), grant.role.to_string().into()]);
         }
         table.to_string()
     });
     let reason = caller.not_a_person_because.as_deref();
-    parts.extend(reason.map(|reason| format!("You cannot approve: {}\n", plain(reason.trim_end()))));
+    parts.extend(reason.map(|reason| format!("You cannot approve: {}\n", sanitize(reason.trim_end()))));
     parts.join("\n")
 }

@@ -17,13 +17,13 @@ pub(super) struct Cache {
 
 impl Cache {
     /// The entry `key` in kubectl's cache directory.
-    pub(super) fn of(key: Digest) -> Self {
-        let chosen = std::env::var_os("KUBECACHEDIR").filter(|folder| !folder.is_empty());
-        let folder = chosen
+    pub(super) fn new(key: Digest) -> Self {
+        let configured = std::env::var_os("KUBECACHEDIR").filter(|directory| !directory.is_empty());
+        let directory = configured
             .map(PathBuf::from)
             .or_else(|| Some(std::env::home_dir()?.join(".kube/cache")));
         Self {
-            file: folder.map(|folder| folder.join("confman").join(key.hex() + ".json")),
+            file: directory.map(|directory| directory.join("confman").join(key.hex() + ".json")),
         }
     }
 
@@ -53,13 +53,13 @@ fn read(path: &Path) -> Option<Login> {
 }
 
 fn write(path: &Path, login: &Login) -> io::Result<()> {
-    let folder = path.parent().ok_or(io::ErrorKind::NotFound)?;
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    let directory = path.parent().ok_or(io::ErrorKind::NotFound)?;
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
     // Created with mode 0600, and renamed so that concurrent commands never read half of it.
-    let file = NamedTempFile::new_in(folder)?;
+    let file = NamedTempFile::new_in(directory)?;
     fs::write(file.path(), serde_json::to_vec(login)?)?;
     file.persist(path)?;
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let other = entry?.path();
         if other.extension().is_some_and(|extension| extension == "json") && read(&other).is_none() {
             fs::remove_file(other)?;

@@ -21,14 +21,14 @@ use serde_json::value::RawValue;
 
 use super::report::code_span;
 use crate::connection::{Connection, Object, Options};
-use crate::failure::{Failure, Kind, kubernetes};
+use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::manifests;
-use crate::nodes::{Nodes, all};
+use crate::nodes::{NodeConnection, collect_pages};
 
 /// What applying one object would do.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Planned {
+pub(super) struct ObjectPlan {
     pub(super) kind: String,
     pub(super) name: String,
     /// Path of its config namespace.
@@ -50,9 +50,9 @@ pub(super) struct Planned {
 }
 
 /// Plans every `ConfigSet` and `PublishRequest` in `paths`.
-pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Planned>, Failure> {
-    let objects = manifests::objects(paths)?;
-    let (mut plans, mut connections, mut known_nodes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
+    let objects = manifests::read_objects(paths)?;
+    let (mut plans, mut connections, mut nodes_by_cluster) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     let is_planned = |object: &&Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
     for object in objects.iter().filter(is_planned) {
         let text = |value: &Value| value.as_str().map(str::to_owned);
@@ -65,31 +65,31 @@ pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Pla
                 ..options.clone()
             })?),
         };
-        let mut planned = Planned {
+        let mut planned = ObjectPlan {
             kind: text(&object["kind"]).unwrap_or_default(),
             name: text(&object["metadata"]["name"]).unwrap_or_default(),
-            ..Planned::default()
+            ..ObjectPlan::default()
         };
-        match requested(connection, object, &mut planned).await? {
-            Ok(Some(spec)) => dry_run(connection, (&spec, &objects), &mut known_nodes, &mut planned).await?,
+        match resulting_request(connection, object, &mut planned).await? {
+            Ok(Some(spec)) => dry_run(connection, (&spec, &objects), &mut nodes_by_cluster, &mut planned).await?,
             Ok(None) => {}
             Err(error) => planned.errors.push(error),
         }
         plans.push(planned);
     }
     if plans.is_empty() {
-        return Err(Kind::NotFound.because("the files have no ConfigSet and no PublishRequest"));
+        return Err(FailureKind::NotFound.with_message("the files have no ConfigSet and no PublishRequest"));
     }
     Ok(plans)
 }
 
-async fn stored<K: Object>(connection: &Connection, name: &str) -> Result<Option<K>, Failure> {
+async fn get_stored<K: Object>(connection: &Connection, name: &str) -> Result<Option<K>, Failure> {
     let found = connection.api::<K>().get_opt(name).await;
-    found.map_err(|error| kubernetes(&format!("read {} {name}", K::kind(&())), &error))
+    found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
 }
 
 /// Parses an object. A field that the API server would refuse as unknown is an error, since its values would be missing here.
-fn typed<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
+fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
     let typed: K = serde_json::from_value(object.clone()).map_err(|error| error.to_string())?;
     let known = serde_json::to_value(&typed).map_err(|error| error.to_string())?;
     let is_empty = |value: &Value| ["null", "false", "{}", "[]", "\"\""].contains(&value.to_string().as_str());
@@ -101,10 +101,10 @@ fn typed<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
 }
 
 /// The request that applying `object` stands for, if any, or what is wrong with it.
-async fn requested(
+async fn resulting_request(
     connection: &Connection,
     object: &Value,
-    planned: &mut Planned,
+    planned: &mut ObjectPlan,
 ) -> Result<Result<Option<RequestSpec>, String>, Failure> {
     if planned.name.is_empty() {
         return Ok(Err("metadata.name is missing".to_owned()));
@@ -112,8 +112,8 @@ async fn requested(
     let now = crate::terms::now();
     let translated = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
-        let stored = stored::<PublishRequest>(connection, &planned.name).await?;
-        let spec = typed::<PublishRequest>(object).and_then(|request| translated(&request.spec));
+        let stored = get_stored::<PublishRequest>(connection, &planned.name).await?;
+        let spec = parse_strict::<PublishRequest>(object).and_then(|request| translated(&request.spec));
         return Ok(spec.and_then(|spec| match stored {
             None => match translate::terms::check_schedule(spec.terms, now) {
                 Ok(()) => Ok(Some(spec)),
@@ -125,8 +125,8 @@ async fn requested(
             }
         }));
     }
-    let stored = stored::<ConfigSet>(connection, &planned.name).await?;
-    Ok(typed::<ConfigSet>(object).and_then(|set| {
+    let stored = get_stored::<ConfigSet>(connection, &planned.name).await?;
+    Ok(parse_strict::<ConfigSet>(object).and_then(|set| {
         let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
             WriteEffect::Edit(spec) => {
@@ -162,11 +162,11 @@ async fn requested(
 async fn dry_run(
     connection: &Connection,
     (spec, objects): (&RequestSpec, &[Value]),
-    known_nodes: &mut BTreeMap<(String, String), Nodes>,
-    planned: &mut Planned,
+    nodes_by_cluster: &mut BTreeMap<(String, String), NodeConnection>,
+    planned: &mut ObjectPlan,
 ) -> Result<(), Failure> {
     let name = &spec.namespace_ref;
-    let Some(namespace) = stored::<ConfigNamespace>(connection, name).await? else {
+    let Some(namespace) = get_stored::<ConfigNamespace>(connection, name).await? else {
         let mut objects = objects.iter();
         if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
             let added = |change: KeyChange| {
@@ -188,40 +188,41 @@ async fn dry_run(
         }
         return Ok(());
     };
-    let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| Kind::Fault.because(error.to_string()))?;
+    let path = NamespacePath::parse(&namespace.spec.path)
+        .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
     let cluster = &namespace.spec.cluster_ref;
-    let home = cluster
+    let cluster_namespace = cluster
         .namespace
         .clone()
         .unwrap_or_else(|| connection.namespace.clone());
-    let nodes = match known_nodes.entry((home, cluster.name.clone())) {
+    let nodes = match nodes_by_cluster.entry((cluster_namespace, cluster.name.clone())) {
         Entry::Occupied(known) => known.into_mut(),
-        Entry::Vacant(new) => new.insert(Nodes::of(connection, Some(cluster)).await?),
+        Entry::Vacant(new) => new.insert(NodeConnection::connect(connection, Some(cluster)).await?),
     };
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);
-    match ask(nodes, path, spec).await {
-        Ok(Some(request)) => describe(request, spec, planned),
+    match plan_on_nodes(nodes, path, spec).await {
+        Ok(Some(request)) => fill_plan(request, spec, planned),
         Ok(None) => {}
         Err(error) => {
-            let failure = nodes.failure(&what, &error);
-            let missing = (failure.kind == Kind::NotFound).then(|| vec![failure.message.clone()]);
-            planned.errors = refusal(&error).or(missing).ok_or(failure)?;
+            let failure = nodes.to_failure(&what, &error);
+            let missing = (failure.kind == FailureKind::NotFound).then(|| vec![failure.message.clone()]);
+            planned.errors = rejection_reasons(&error).or(missing).ok_or(failure)?;
         }
     }
     Ok(())
 }
 
 /// The dry run; none if nothing is left to ask. Unlike a request over HTTP, an object may delete a key that is gone.
-async fn ask(
-    nodes: &Nodes,
+async fn plan_on_nodes(
+    nodes: &NodeConnection,
     path: NamespacePath,
     spec: &RequestSpec,
 ) -> Result<Option<PublishRequestView>, ClientError> {
     let mut changes: Vec<_> = spec.changes().collect();
     let is_deletion = |change: &KeyChange| change.operation == Operation::Delete;
     if changes.iter().any(is_deletion) {
-        let live = all(async |paging| nodes.client.keys(&path, &KeyFilter::default(), &paging).await).await?;
+        let live = collect_pages(async |paging| nodes.client.keys(&path, &KeyFilter::default(), &paging).await).await?;
         let live: BTreeSet<_> = live.into_iter().map(|item| item.key).collect();
         changes.retain(|change| !is_deletion(change) || live.contains(&change.key));
     }
@@ -239,13 +240,15 @@ async fn ask(
     nodes.client.plan_change_set(&body).await.map(Some)
 }
 
-fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Planned) {
-    let of_set = request
+fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut ObjectPlan) {
+    let sensitive_in_set = request
         .changes
         .iter()
         .filter(|change| change.sensitive)
         .map(|change| &change.key);
-    let sensitive: BTreeSet<_> = of_set.chain(request.key.iter().filter(|_| request.sensitive)).collect();
+    let sensitive: BTreeSet<_> = sensitive_in_set
+        .chain(request.key.iter().filter(|_| request.sensitive))
+        .collect();
     // Nodes take such a value over HTTP, but not from an object.
     for KeyChange { key, value, .. } in spec.changes() {
         if sensitive.contains(&key) && value.is_some_and(|value| value.value_type() != ValueType::SecretRef) {
@@ -261,11 +264,11 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
     let terms = translate::terms::describe(translate::terms::from_view(&request));
     planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
     let review = request.review.as_ref();
-    let held = review.and_then(|review| review.waiting.as_ref());
-    let frozen = held.filter(|held| held.reason == translate::terms::FROZEN);
+    let waiting = review.and_then(|review| review.waiting.as_ref());
+    let frozen = waiting.filter(|waiting| waiting.reason == translate::terms::FROZEN);
     planned
         .notes
-        .extend(frozen.map(|held| format!("Waiting: {}", code_span(&held.message))));
+        .extend(frozen.map(|waiting| format!("Waiting: {}", code_span(&waiting.message))));
     planned.effective = inheritance::effective_lines(&request);
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
     let diff = review.and_then(|review| review.diff.as_ref());
@@ -282,7 +285,7 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
 }
 
 /// What is wrong with the change itself; none if the caller or the cluster is the problem.
-fn refusal(error: &ClientError) -> Option<Vec<String>> {
+fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
     let problem = error
         .problem()
         .filter(|problem| [400, 409, 412, 413, 422].contains(&problem.status))?;

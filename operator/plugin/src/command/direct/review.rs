@@ -9,68 +9,68 @@ use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_translate::{changes, inheritance, terms};
 use serde_json::json;
 
-use crate::command::decide::{Remark, is_confirmed, is_read, unread};
+use crate::command::decide::{CommentArgs, check_reviewed_digest, confirm, truncated_diff_error};
 use crate::connection::Options;
 use crate::difference::{impact_text, undo_text};
-use crate::failure::{Failure, Kind};
-use crate::nodes::{Nodes, all};
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::outcome::Decision;
 use crate::output::write;
-use crate::request::{admin_clause, diff_lines, effective_text, labelled, tell_effective};
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::request::{admin_clause, colorize_diff, effective_text, format_fields, print_effective};
+use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::Table;
-use crate::text::{excerpt, plain};
-use crate::verdict::Decision;
+use crate::text::{excerpt, sanitize};
 use crate::warnings;
 
 /// A decision as the command line gives it.
-pub(in crate::command) struct Deciding<'a> {
+pub(in crate::command) struct DecisionInput<'a> {
     pub(in crate::command) decision: Decision,
     pub(in crate::command) name: Option<&'a str>,
     /// The digest that the caller has read.
     pub(in crate::command) digest: Option<&'a str>,
     /// Whether to show the request and ask.
-    pub(in crate::command) asks: bool,
-    pub(in crate::command) remark: &'a Remark,
+    pub(in crate::command) prompt: bool,
+    pub(in crate::command) options: &'a CommentArgs,
 }
 
-pub(super) async fn read(nodes: &Nodes, name: &str) -> Result<PublishRequestView, Failure> {
-    let id = RequestId::parse(name).map_err(|error| Kind::Usage.because(format!("{name}: {error}")))?;
+pub(super) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
+    let id = RequestId::parse(name).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
     let found = nodes.client.publish_request(&id).await;
-    let found = found.map_err(|error| nodes.failure(&format!("read request {name}"), &error))?;
+    let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
     found.ok_or_else(|| {
-        Kind::NotFound.because(format!(
+        FailureKind::NotFound.with_message(format!(
             "there is no request {name}, or you hold no role there.\n`{KUBECTL_CONFMAN} review --all` lists those that are open"
         ))
     })
 }
 
 /// The open requests that match `filter`, oldest first.
-async fn open(nodes: &Nodes, mut filter: RequestFilter) -> Result<Vec<PublishRequestItem>, Failure> {
+async fn list_open(nodes: &NodeConnection, mut filter: RequestFilter) -> Result<Vec<PublishRequestItem>, Failure> {
     let mut items = Vec::new();
     for state in [RequestState::PendingReview, RequestState::Approved] {
         filter.state = Some(state);
-        let found = all(async |paging| nodes.client.publish_requests(&filter, &paging).await).await;
-        items.extend(found.map_err(|error| nodes.failure("list the requests", &error))?);
+        let found = collect_pages(async |paging| nodes.client.publish_requests(&filter, &paging).await).await;
+        items.extend(found.map_err(|error| nodes.to_failure("list the requests", &error))?);
     }
     items.sort_by_key(|item| item.submitted_at);
     Ok(items)
 }
 
 /// Shows the request `name`, or lists those that wait for the caller or for `anyone`.
-pub(in crate::command) async fn show(options: &Options, name: Option<&str>, anyone: bool) -> Result<(), Failure> {
-    let nodes = Nodes::direct(options)?;
+pub(in crate::command) async fn show(options: &Options, name: Option<&str>, all_open: bool) -> Result<(), Failure> {
+    let nodes = NodeConnection::direct(options)?;
     if let Some(name) = name {
-        let request = read(&nodes, name).await?;
+        let request = get_request(&nodes, name).await?;
         return options.output.print(&request, || describe(&request, None));
     }
     let filter = RequestFilter {
-        waiting_for_me: !anyone,
+        waiting_for_me: !all_open,
         ..RequestFilter::default()
     };
-    let items = open(&nodes, filter).await?;
+    let items = list_open(&nodes, filter).await?;
     options
         .output
-        .print(&json!({"items": items}), || match (items.is_empty(), anyone) {
+        .print(&json!({"items": items}), || match (items.is_empty(), all_open) {
             (true, true) => "No request is open.\n".to_owned(),
             (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
             (false, _) => format!("{}\nRead one: {KUBECTL_CONFMAN} review REQUEST\n", table(&items)),
@@ -93,7 +93,7 @@ fn table(items: &[PublishRequestItem]) -> Table {
             (None, Some(count)) => format!("{} ({count} keys)", item.namespace),
             (None, None) => item.namespace.to_string(),
         };
-        table.row([
+        table.add_row([
             item.id.to_string().into(),
             subject.into(),
             format!("{:?}", item.operation).into(),
@@ -106,7 +106,7 @@ fn table(items: &[PublishRequestItem]) -> Table {
     table
 }
 
-fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
+fn comma_separated(items: impl IntoIterator<Item = impl ToString>) -> String {
     let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
     items.join(", ")
 }
@@ -125,62 +125,62 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
         .collect();
     let review = request.review.as_ref();
     let last_version = review.and_then(|review| review.last_version);
-    let moved = request
+    let changed_key = request
         .key
         .iter()
         .filter(|_| !request.state.is_final() && last_version.is_some_and(|last| last != request.base_version));
     let outdated: BTreeSet<_> = review
         .iter()
         .flat_map(|review| &review.outdated_keys)
-        .chain(moved)
+        .chain(changed_key)
         .collect();
     let others = request.contributors.iter().filter(|who| **who != request.requested_by);
-    let undo = undone(request).or_else(|| Some(format!("until {}", request.undo_until?)));
-    let head = labelled([
+    let undo = undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?)));
+    let head = format_fields([
         ("Request", request.id.to_string()),
         ("Key", subject),
-        ("Operation", joined(operations)),
-        ("Type", joined(request.value_type)),
+        ("Operation", comma_separated(operations)),
+        ("Type", comma_separated(request.value_type)),
         ("State", request.state.to_string()),
-        ("Waiting", held(request).unwrap_or_default().to_owned()),
+        ("Waiting", hold_reason(request).unwrap_or_default().to_owned()),
         ("Undo", undo.unwrap_or_default()),
-        ("Outdated", joined(outdated)),
+        ("Outdated", comma_separated(outdated)),
         ("Requested by", request.requested_by.to_string()),
-        ("Contributors", joined(others)),
+        ("Contributors", comma_separated(others)),
         ("Reason", request.reason.clone().unwrap_or_default()),
         ("Terms", terms::describe(terms::from_view(request)).unwrap_or_default()),
-        ("Approvals", approvals(request, "")),
+        ("Approvals", format_approvals(request, "")),
         (
             "Also changes",
-            joined(review.and_then(|it| it.impact.as_ref()).map(impact_text)),
+            comma_separated(review.and_then(|it| it.impact.as_ref()).map(impact_text)),
         ),
         ("Digest", request.digest.to_string()),
     ]);
     let diff = review.and_then(|review| review.diff.as_ref());
     let diff = diff.map(changes::render_full).unwrap_or_default();
     let diff = if decision == Some(Decision::Undo) {
-        diff_lines(&undo_text(&diff))
+        colorize_diff(&undo_text(&diff))
     } else {
-        diff_lines(&diff) + &effective_text(&inheritance::effective_lines(request))
+        colorize_diff(&diff) + &effective_text(&inheritance::effective_lines(request))
     };
     format!(
         "{head}\n{diff}{}",
-        warnings::text(&warnings::of_answer(&request.warnings))
+        warnings::render(&warnings::from_response(&request.warnings))
     )
 }
 
 /// Why its `publishAt` or a freeze holds a request back.
-fn held(request: &PublishRequestView) -> Option<&str> {
+fn hold_reason(request: &PublishRequestView) -> Option<&str> {
     Some(&request.review.as_ref()?.waiting.as_ref()?.message)
 }
 
-fn undone(request: &PublishRequestView) -> Option<String> {
+fn undo_summary(request: &PublishRequestView) -> Option<String> {
     let undone = request.undone.as_ref()?;
     Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
 /// `0 of 1; user:bob can approve`, with `unit` after the count.
-fn approvals(request: &PublishRequestView, unit: &str) -> String {
+fn format_approvals(request: &PublishRequestView, unit: &str) -> String {
     let Some(review) = &request.review else {
         return format!("{} of {}{unit}", request.approvers.len(), request.required_approvals);
     };
@@ -193,23 +193,26 @@ fn approvals(request: &PublishRequestView, unit: &str) -> String {
     if review.eligible_approvers.is_empty() {
         return counted + &admin;
     }
-    format!("{counted}; {} can approve{admin}", joined(&review.eligible_approvers))
+    format!(
+        "{counted}; {} can approve{admin}",
+        comma_separated(&review.eligible_approvers)
+    )
 }
 
 /// Where a request stands, in one line.
-pub(super) fn standing(request: &PublishRequestView) -> String {
+pub(super) fn status_line(request: &PublishRequestView) -> String {
     let id = &request.id;
     let undo = request
         .undo_until
         .map(|until| format!("; it can be undone until {until}"));
     let undo = undo.unwrap_or_default();
     match (request.state, request.published_version) {
-        (RequestState::PendingReview, _) => format!("{id}: {}", approvals(request, " approvals")),
-        (RequestState::Approved, _) if let Some(held) = held(request) => format!("{id}: approved; {held}"),
+        (RequestState::PendingReview, _) => format!("{id}: {}", format_approvals(request, " approvals")),
+        (RequestState::Approved, _) if let Some(reason) = hold_reason(request) => format!("{id}: approved; {reason}"),
         (RequestState::Approved, _) => {
             format!("{id}: approved. A publisher can publish it: {KUBECTL_CONFMAN} publish {id}")
         }
-        (RequestState::Published, _) if let Some(undone) = undone(request) => format!("{id}: {undone}"),
+        (RequestState::Published, _) if let Some(undone) = undo_summary(request) => format!("{id}: {undone}"),
         (RequestState::Published, Some(version)) if request.key.is_some() => {
             format!("{id}: published as version {version}{undo}")
         }
@@ -235,51 +238,53 @@ pub(super) fn print_outcome(
     let is_live = request.state == RequestState::Published && request.undone.is_none();
     let has_failed = request.state.is_final() && !is_live;
     if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw | Decision::Undo)) {
-        return Err(Kind::Refused.because(standing(request)));
+        return Err(FailureKind::Rejected.with_message(status_line(request)));
     }
-    options.output.print(request, || plain(&standing(request)) + "\n")
+    options.output.print(request, || sanitize(&status_line(request)) + "\n")
 }
 
 /// Shows the request, asks, and sends the digest of exactly what was shown.
-pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -> Result<(), Failure> {
-    let (nodes, decision) = (Nodes::direct(options)?, given.decision);
-    let name = match given.name {
+pub(in crate::command) async fn decide(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
+    let (nodes, decision) = (NodeConnection::direct(options)?, input.decision);
+    let name = match input.name {
         Some(name) => name.to_owned(),
         None if decision == Decision::Undo => {
-            return Err(Kind::Usage.because("without Kubernetes, name the request to undo, such as pr-12"));
+            return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));
         }
-        None => only_one(&nodes, decision).await?,
+        None => only_candidate(&nodes, decision).await?,
     };
-    let request = read(&nodes, &name).await?;
+    let request = get_request(&nodes, &name).await?;
     let digest = request.digest.to_string();
-    is_read(given.digest, &name, &digest)?;
+    check_reviewed_digest(input.digest, &name, &digest)?;
     if decision == Decision::Undo {
         // Says why before it asks; without a window the nodes do, afterwards.
         let refusals = request.review.as_ref().and_then(|review| review.refusals.as_ref());
-        if let Some(refusal) = refusals.and_then(|refusals| refusals.undo.as_ref()) {
-            return Err(Kind::Refused.because(format!("{name}: {}", refusal.message)));
+        if let Some(rejection) = refusals.and_then(|refusals| refusals.undo.as_ref()) {
+            return Err(FailureKind::Rejected.with_message(format!("{name}: {}", rejection.message)));
         }
     } else if request.state.is_final() {
-        return Err(Kind::Refused.because(format!("{name} is {}: it can no longer be reviewed", request.state)));
+        return Err(
+            FailureKind::Rejected.with_message(format!("{name} is {}: it can no longer be reviewed", request.state))
+        );
     }
-    if given.asks {
+    if input.prompt {
         write(&describe(&request, Some(decision)))?;
         let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
         let publishes = matches!(decision, Decision::Approve | Decision::Publish);
-        if diff.is_none_or(|diff| diff.truncated) && given.digest.is_none() && publishes {
-            let how = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
-            return Err(unread(decision, &name, &digest, &how));
+        if diff.is_none_or(|diff| diff.truncated) && input.digest.is_none() && publishes {
+            let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
+            return Err(truncated_diff_error(decision, &name, &digest, &hint));
         }
-        if !is_confirmed(decision, &name, &digest)? {
-            return Err(Kind::Refused.because("no review was submitted"));
+        if !confirm(decision, &name, &digest)? {
+            return Err(FailureKind::Rejected.with_message("no review was submitted"));
         }
     } else if decision != Decision::Withdraw {
         if decision != Decision::Undo {
-            tell_effective(&inheritance::effective_lines(&request));
+            print_effective(&inheritance::effective_lines(&request));
         }
-        warnings::tell_all(&warnings::of_answer(&request.warnings));
+        warnings::print_all(&warnings::from_response(&request.warnings));
     }
-    let (client, id, comment) = (&nodes.client, &request.id, given.remark.comment.as_deref());
+    let (client, id, comment) = (&nodes.client, &request.id, input.options.comment.as_deref());
     let decided = match decision {
         Decision::Approve => client.approve(id, request.digest, comment).await,
         Decision::Publish => client.publish(id, request.digest, comment).await,
@@ -288,16 +293,16 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
         Decision::Undo => client.undo(id, request.digest, comment).await,
     };
     let what = format!("{} {name}", decision.name().to_lowercase());
-    let mut decided = decided.map_err(|error| nodes.failure(&what, &error))?;
+    let mut decided = decided.map_err(|error| nodes.to_failure(&what, &error))?;
     if !decided.state.is_final() {
         // Only a read tells what it waits for.
-        decided = read(&nodes, &name).await.unwrap_or(decided);
+        decided = get_request(&nodes, &name).await.unwrap_or(decided);
     }
     print_outcome(options, &decided, Some(decision))
 }
 
 /// The only request that `decision` can be about.
-async fn only_one(nodes: &Nodes, decision: Decision) -> Result<String, Failure> {
+async fn only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     let mut filter = RequestFilter::default();
     let what = if decision == Decision::Withdraw {
         filter.submitter = Some(nodes.whoami().await?.principal);
@@ -306,17 +311,17 @@ async fn only_one(nodes: &Nodes, decision: Decision) -> Result<String, Failure> 
         filter.waiting_for_me = true;
         "awaits your review"
     };
-    let mut items = open(nodes, filter).await?;
+    let mut items = list_open(nodes, filter).await?;
     let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
     items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
     match items.as_slice() {
         [only] => Ok(only.id.to_string()),
-        [] => Err(Kind::NotFound.because(format!(
+        [] => Err(FailureKind::NotFound.with_message(format!(
             "no request {what}.\n`{KUBECTL_CONFMAN} review --all` lists every open one"
         ))),
-        several => Err(Kind::Usage.because(format!(
+        several => Err(FailureKind::Usage.with_message(format!(
             "more than one request {what}: name one of {}",
-            joined(several.iter().map(|item| &item.id))
+            comma_separated(several.iter().map(|item| &item.id))
         ))),
     }
 }

@@ -3,25 +3,25 @@
 use confman_crds::ConfmanCluster;
 use kube::api::PostParams;
 
-use super::finding::{Finding, Status, condition};
+use super::finding::{Finding, Status, find_condition};
 use crate::connection::Connection;
 use crate::login::{self, Provider};
-use crate::person::Person;
+use crate::user::KubernetesUser;
 
-const REPAIR: &str = "reapply the chart confman; see docs/operations/installation.md#repairing-admission";
+const REPAIR_HINT: &str = "reapply the chart confman; see docs/operations/installation.md#repairing-admission";
 
-pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster, person: &Person) -> Vec<Finding> {
-    let mut findings = probe(&Provider::new(connection, cluster, person)).await;
-    findings.push(match condition(cluster, "AdmissionEnforced") {
+pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster, user: &KubernetesUser) -> Vec<Finding> {
+    let mut findings = probe(&Provider::new(connection, cluster, user)).await;
+    findings.push(match find_condition(cluster, "AdmissionEnforced") {
         Some(found) if found.status == "True" => {
             Finding::ok("guards", "the admission webhook and policies match the chart")
         }
-        Some(found) => Finding::of_condition("guards", Status::Failed, found).fix(REPAIR),
+        Some(found) => Finding::from_condition("guards", Status::Failed, found).with_fix(REPAIR_HINT),
         None => Finding::warning(
             "guards",
             "the operator has not reported the AdmissionEnforced condition",
         )
-        .fix("check that the operator is running, without --unguarded"),
+        .with_fix("check that the operator is running, without --unguarded"),
     });
     findings
 }
@@ -31,11 +31,12 @@ async fn probe(provider: &Provider) -> Vec<Finding> {
         dry_run: true,
         ..PostParams::default()
     };
-    let mut object = match login::new_key() {
-        Ok(key) => provider.object(&key),
-        Err(failure) => return vec![Finding::of_failure("webhook", &failure)],
+    let mut object = match login::generate_key() {
+        Ok(key) => provider.build_object(&key),
+        Err(failure) => return vec![Finding::from_failure("webhook", &failure)],
     };
-    let not_called = || Finding::failed("webhook", "the API server does not call the admission webhook").fix(REPAIR);
+    let not_called =
+        || Finding::failed("webhook", "the API server does not call the admission webhook").with_fix(REPAIR_HINT);
     match provider.create(&object, &dry_run).await {
         Ok(admitted) if admitted.spec.user.is_some() => {}
         Ok(_) => return vec![not_called()],
@@ -45,7 +46,7 @@ async fn probe(provider: &Provider) -> Vec<Finding> {
         Err(kube::Error::Api(status)) if status.code >= 500 => {
             let fix = "check that Deployment confman-admission has ready pods, and that no firewall or NetworkPolicy keeps the \
                        API server from their webhook port";
-            return vec![Finding::failed("webhook", status.message).fix(fix)];
+            return vec![Finding::failed("webhook", status.message).with_fix(fix)];
         }
         // The other sections report why the caller cannot log in.
         Err(_) => {
@@ -61,8 +62,10 @@ async fn probe(provider: &Provider) -> Vec<Finding> {
         Err(kube::Error::Api(status)) if status.message.contains("ValidatingAdmissionPolicy") => {
             Finding::ok("policies", "the API server enforces the admission policies")
         }
-        Err(error) => Finding::of_failure("policies", &login::failure(&error)),
-        Ok(_) => Finding::failed("policies", "the API server does not enforce the admission policies").fix(REPAIR),
+        Err(error) => Finding::from_failure("policies", &login::login_failure(&error)),
+        Ok(_) => {
+            Finding::failed("policies", "the API server does not enforce the admission policies").with_fix(REPAIR_HINT)
+        }
     };
     vec![
         Finding::ok("webhook", "the API server reaches the admission webhook"),

@@ -5,8 +5,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
 use crate::failure::Failure;
-use crate::table::{BAD, GOOD, QUIET, STRONG, WAITING};
-use crate::text::plain;
+use crate::table::{BAD, BOLD, DIM, GOOD, WAITING};
+use crate::text::sanitize;
 
 /// How a check ended. Only `Failed` changes the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -57,15 +57,15 @@ impl Finding {
     }
 
     /// From a failure, whose lines after the first say what to do.
-    pub(super) fn of_failure(check: &'static str, failure: &Failure) -> Self {
+    pub(super) fn from_failure(check: &'static str, failure: &Failure) -> Self {
         match failure.message.split_once('\n') {
-            Some((message, fix)) => Self::failed(check, message).fix(fix),
+            Some((message, fix)) => Self::failed(check, message).with_fix(fix),
             None => Self::failed(check, &failure.message),
         }
     }
 
     /// From a condition, whose message says what to do.
-    pub(super) fn of_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
+    pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
         let Condition {
             type_, reason, message, ..
         } = condition;
@@ -76,7 +76,7 @@ impl Finding {
         )
     }
 
-    pub(super) fn fix(self, fix: impl Into<String>) -> Self {
+    pub(super) fn with_fix(self, fix: impl Into<String>) -> Self {
         Self {
             fix: Some(fix.into()),
             ..self
@@ -85,7 +85,7 @@ impl Finding {
 }
 
 /// The condition `type_` of a cluster.
-pub(super) fn condition<'c>(cluster: &'c ConfmanCluster, type_: &str) -> Option<&'c Condition> {
+pub(super) fn find_condition<'c>(cluster: &'c ConfmanCluster, type_: &str) -> Option<&'c Condition> {
     let conditions = &cluster.status.as_ref()?.conditions;
     conditions.iter().find(|condition| condition.type_ == type_)
 }
@@ -102,18 +102,14 @@ impl Section {
         let lines = self.checks.iter().map(|finding| {
             let (word, style) = match finding.status {
                 Status::Ok => ("ok", GOOD),
-                Status::Skipped => ("skipped", QUIET),
+                Status::Skipped => ("skipped", DIM),
                 Status::Warning => ("WARNING", WAITING),
                 Status::Failed => ("FAILED", BAD),
             };
             let fix = finding.fix.as_ref().map(|fix| format!("\nFix: {}", fix.trim_end()));
-            let text = plain(&format!("{}{}", finding.message.trim_end(), fix.unwrap_or_default()));
+            let text = sanitize(&format!("{}{}", finding.message.trim_end(), fix.unwrap_or_default()));
             format!("  {style}{word:7}{style:#}  {}\n", text.replace('\n', "\n           "))
         });
-        format!(
-            "{STRONG}{}{STRONG:#}\n{}",
-            self.name,
-            lines.collect::<Vec<_>>().concat()
-        )
+        format!("{BOLD}{}{BOLD:#}\n{}", self.name, lines.collect::<Vec<_>>().concat())
     }
 }

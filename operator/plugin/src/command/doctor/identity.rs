@@ -3,21 +3,21 @@
 use confman_api::whoami::{CredentialKind, WhoamiView};
 use confman_crds::ConfmanCluster;
 
-use super::finding::{Finding, Status, condition};
+use super::finding::{Finding, Status, find_condition};
 use crate::failure::Failure;
-use crate::nodes::Nodes;
+use crate::nodes::NodeConnection;
 
-pub(super) async fn check(nodes: Result<&Nodes, &Failure>, cluster: &ConfmanCluster) -> Vec<Finding> {
-    let asked = async { nodes.map_err(Failure::clone)?.whoami().await };
-    let mut findings = match asked.await {
-        Ok(view) => caller(&view),
-        Err(failure) => vec![Finding::of_failure("login", &failure)],
+pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &ConfmanCluster) -> Vec<Finding> {
+    let whoami = async { nodes.map_err(Failure::clone)?.whoami().await };
+    let mut findings = match whoami.await {
+        Ok(view) => check_caller(&view),
+        Err(failure) => vec![Finding::from_failure("login", &failure)],
     };
-    findings.extend(settings(cluster));
+    findings.extend(check_settings(cluster));
     findings
 }
 
-fn caller(view: &WhoamiView) -> Vec<Finding> {
+fn check_caller(view: &WhoamiView) -> Vec<Finding> {
     let subject = &view.principal;
     let mut findings = vec![if view.credential == CredentialKind::KubernetesLogin {
         Finding::ok("login", format!("the nodes accept your Kubernetes login as {subject}"))
@@ -26,7 +26,7 @@ fn caller(view: &WhoamiView) -> Vec<Finding> {
             "login",
             format!("you read as {subject}, not with your Kubernetes login"),
         )
-        .fix("unset CONFMAN_API_KEY and CONFMAN_TOKEN, and fix any failure above")
+        .with_fix("unset CONFMAN_API_KEY and CONFMAN_TOKEN, and fix any failure above")
     }];
     findings.extend(view.person.map(|is_person| {
         if is_person {
@@ -40,15 +40,15 @@ fn caller(view: &WhoamiView) -> Vec<Finding> {
     }));
     if view.roles.is_empty() {
         let fix = format!("ask an admin to add {subject}, or one of your groups, to spec.roles of a ConfigNamespace");
-        findings.push(Finding::warning("roles", format!("{subject} has no Confman role")).fix(fix));
+        findings.push(Finding::warning("roles", format!("{subject} has no Confman role")).with_fix(fix));
     }
     findings
 }
 
-fn settings(cluster: &ConfmanCluster) -> Vec<Finding> {
-    let mut findings = vec![match condition(cluster, "IdentityRules") {
+fn check_settings(cluster: &ConfmanCluster) -> Vec<Finding> {
+    let mut findings = vec![match find_condition(cluster, "IdentityRules") {
         Some(found) if found.status == "True" => Finding::ok("identity-rules", "the cluster's identity rules are safe"),
-        Some(found) => Finding::of_condition("identity-rules", Status::Warning, found),
+        Some(found) => Finding::from_condition("identity-rules", Status::Warning, found),
         None => Finding::skipped("identity-rules", "the operator has not reported on the identity rules"),
     }];
     let Some(identity) = &cluster.spec.identity else {
@@ -56,7 +56,7 @@ fn settings(cluster: &ConfmanCluster) -> Vec<Finding> {
     };
     if identity.anonymous_reads {
         let risk = "anyone who reaches a node reads with the roles of user:anonymous/anonymous";
-        findings.push(Finding::warning("anonymous-reads", risk).fix("set spec.identity.anonymousReads to false"));
+        findings.push(Finding::warning("anonymous-reads", risk).with_fix("set spec.identity.anonymousReads to false"));
     }
     let pasted = identity.issuers.iter().filter(|issuer| issuer.jwks.is_some());
     findings.extend(pasted.map(|issuer| {
@@ -64,7 +64,7 @@ fn settings(cluster: &ConfmanCluster) -> Vec<Finding> {
             "the keys of issuer {} are pasted, so logins break when it rotates them",
             issuer.url
         );
-        Finding::warning("pasted-keys", risk).fix("remove jwks from the issuer to use discovery, or set jwksUrl")
+        Finding::warning("pasted-keys", risk).with_fix("remove jwks from the issuer to use discovery, or set jwksUrl")
     }));
     findings
 }

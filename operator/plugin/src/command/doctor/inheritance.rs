@@ -8,24 +8,24 @@ use confman_api::namespaces::{EffectiveSettingsView, NamespaceView};
 use serde_json::json;
 
 use super::finding::Finding;
-use crate::nodes::{Nodes, all};
-use crate::suggested::quoted;
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::suggestion::shell_quote;
 
-const CHECK: &str = "protect-inherited";
+const CHECK_NAME: &str = "protect-inherited";
 /// Namespaces that get a warning of their own.
-const MAX_NAMED: usize = 10;
+const MAX_WARNINGS: usize = 10;
 
 /// The namespaces that the caller may read.
-type Readable<'a> = BTreeMap<&'a NamespacePath, (&'a NamespaceView, &'a EffectiveSettingsView)>;
+type ReadableNamespaces<'a> = BTreeMap<&'a NamespacePath, (&'a NamespaceView, &'a EffectiveSettingsView)>;
 
-pub(super) async fn check(nodes: Option<&Nodes>) -> Vec<Finding> {
+pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
     let Some(nodes) = nodes else {
-        return vec![Finding::skipped(CHECK, "this check needs the nodes")];
+        return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
     };
-    match all(async |paging| nodes.client.namespaces(&paging).await).await {
+    match collect_pages(async |paging| nodes.client.namespaces(&paging).await).await {
         Ok(namespaces) => findings(&namespaces),
         Err(_) => vec![Finding::skipped(
-            CHECK,
+            CHECK_NAME,
             "the nodes do not list the config namespaces for you",
         )],
     }
@@ -33,66 +33,72 @@ pub(super) async fn check(nodes: Option<&Nodes>) -> Vec<Finding> {
 
 fn findings(namespaces: &[NamespaceView]) -> Vec<Finding> {
     if namespaces.is_empty() {
-        return vec![Finding::skipped(CHECK, "you cannot read any config namespace")];
+        return vec![Finding::skipped(CHECK_NAME, "you cannot read any config namespace")];
     }
     let readable = namespaces.iter().filter_map(|view| {
         let effective = view.effective.as_ref().filter(|it| it.protect_inherited.is_some())?;
         Some((&view.path, (view, effective)))
     });
-    let readable: Readable<'_> = readable.collect();
+    let readable: ReadableNamespaces<'_> = readable.collect();
     if readable.is_empty() {
         return vec![Finding::skipped(
-            CHECK,
+            CHECK_NAME,
             "protecting inherited values needs cluster version 3",
         )];
     }
-    let mut findings = Vec::from_iter(cluster_default(&readable));
-    findings.extend(exposed(&readable));
+    let mut findings = Vec::from_iter(check_cluster_default(&readable));
+    findings.extend(check_unprotected(&readable));
     if findings.is_empty() {
         let message = "approvals and freezes cover inherited values in the namespaces that you can read";
-        findings.push(Finding::ok(CHECK, message));
+        findings.push(Finding::ok(CHECK_NAME, message));
     }
     findings
 }
 
 /// The warning for a cluster whose default is off, unless `/` overrides that.
-fn cluster_default(readable: &Readable<'_>) -> Option<Finding> {
+fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
     let mut settings = readable.values().map(|(_, effective)| effective);
     settings.find(|it| it.protect_inherited == Some(false) && it.workflow.protect_inherited.is_none())?;
     let message = "workflow.protectInherited is off at /, as in every cluster from before cluster version 3: approvals and \
                    freezes do not cover inherited values";
     let fix = readable.get(&NamespacePath::root()).map_or_else(
         || "ask an admin of / to set workflow.protectInherited to true there".to_owned(),
-        |(root, effective)| fix(root, effective),
+        |(root, effective)| fix_command(root, effective),
     );
-    Some(Finding::warning("protect-inherited-default", message).fix(fix))
+    Some(Finding::warning("protect-inherited-default", message).with_fix(fix))
 }
 
 /// A warning for each exposed namespace, except those that an ancestor's fix covers.
-fn exposed(readable: &Readable<'_>) -> Vec<Finding> {
+fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
     let (mut paths, mut findings) = (Vec::<&NamespacePath>::new(), Vec::new());
     for (path, (view, effective)) in readable {
         if effective.protect_inherited == Some(true) || paths.iter().any(|above| path.is_below(above)) {
             continue;
         }
-        if let Some(gap) = gap(view, effective, readable) {
+        if let Some(gap) = protection_gap(view, effective, readable) {
             paths.push(path);
             let message = format!("{path} {gap}; workflow.protectInherited is off");
-            findings.push(Finding::warning(CHECK, message).fix(fix(view, effective)));
+            findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix_command(view, effective)));
         }
     }
-    if findings.len() > MAX_NAMED {
-        let message = format!("the same applies to {} more namespaces", findings.len() - MAX_NAMED);
-        findings.truncate(MAX_NAMED);
-        findings
-            .push(Finding::warning(CHECK, message).fix("set workflow.protectInherited to true at a common ancestor"));
+    if findings.len() > MAX_WARNINGS {
+        let message = format!("the same applies to {} more namespaces", findings.len() - MAX_WARNINGS);
+        findings.truncate(MAX_WARNINGS);
+        findings.push(
+            Finding::warning(CHECK_NAME, message)
+                .with_fix("set workflow.protectInherited to true at a common ancestor"),
+        );
     }
     findings
 }
 
 /// Which of a namespace's rules an ancestor lacks.
-fn gap(view: &NamespaceView, effective: &EffectiveSettingsView, readable: &Readable<'_>) -> Option<String> {
-    let needed = approvals(effective.workflow);
+fn protection_gap(
+    view: &NamespaceView,
+    effective: &EffectiveSettingsView,
+    readable: &ReadableNamespaces<'_>,
+) -> Option<String> {
+    let needed = required_approvals(effective.workflow);
     let needs = format!("needs {needed} approval{}", if needed == 1 { "" } else { "s" });
     effective.inherits_from.iter().find_map(|ancestor| {
         let freeze = effective.freeze.as_ref();
@@ -100,7 +106,7 @@ fn gap(view: &NamespaceView, effective: &EffectiveSettingsView, readable: &Reada
         if freeze.is_some_and(|it| it.namespace.is_below(ancestor)) && above.is_none_or(|it| it.freeze.is_none()) {
             return Some(format!("is frozen, but inherits from {ancestor}, which is not"));
         }
-        match above.map(|above| approvals(above.workflow)) {
+        match above.map(|above| required_approvals(above.workflow)) {
             Some(fewer) => {
                 (fewer < needed).then(|| format!("{needs}, but inherits from {ancestor}, which needs {fewer}"))
             }
@@ -110,7 +116,7 @@ fn gap(view: &NamespaceView, effective: &EffectiveSettingsView, readable: &Reada
     })
 }
 
-fn approvals(workflow: Workflow) -> u8 {
+fn required_approvals(workflow: Workflow) -> u8 {
     if workflow.require_approval {
         workflow.min_approvers
     } else {
@@ -119,7 +125,7 @@ fn approvals(workflow: Workflow) -> u8 {
 }
 
 /// The command or call that turns the protection on and leaves the other rules as they are.
-fn fix(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
+fn fix_command(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
     let own = view.settings.governance.workflow;
     // A new workflow would default these two, instead of inheriting them.
     let inherited = json!({"requireApproval": effective.workflow.require_approval,
@@ -134,9 +140,9 @@ fn fix(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
     match &view.managed_by {
         Some(claim) => format!(
             "kubectl -n {} patch confignamespace {} --type merge -p {}",
-            quoted(&claim.kubernetes_namespace),
-            quoted(&claim.name),
-            quoted(&json!({"spec": body}).to_string())
+            shell_quote(&claim.kubernetes_namespace),
+            shell_quote(&claim.name),
+            shell_quote(&json!({"spec": body}).to_string())
         ),
         None => format!(
             "as an admin of {0}, PUT /api/v1/namespaces{0}:workflow with {body}",
@@ -153,14 +159,14 @@ mod tests {
     use super::*;
 
     /// A namespace below `/` that needs `approvals`, with `more` in its effective settings.
-    fn namespace(path: &str, approvals: u8, more: &Value) -> NamespaceView {
+    fn namespace(path: &str, approvals: u8, overrides: &Value) -> NamespaceView {
         let workflow = json!({"requireApproval": true, "minApprovers": approvals});
         let ancestors = if path == "/" { json!([]) } else { json!(["/"]) };
         let mut view = json!({"path": path, "settings": {"governance": Governance::inherited()}, "revision": 1,
             "createdAt": "2026-01-02T03:04:05.000Z", "createdBy": "user:ada", "updatedAt": "2026-01-02T03:04:05.000Z",
             "updatedBy": "user:ada", "effective": {"workflow": workflow, "inheritsFrom": ancestors, "protectInherited": false}});
         view["settings"]["governance"]["workflow"] = workflow;
-        for (name, value) in more.as_object().expect("an object") {
+        for (name, value) in overrides.as_object().expect("an object") {
             view["effective"][name] = value.clone();
         }
         serde_json::from_value(view).expect("a namespace")
@@ -172,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn upgraded_cluster_is_warned_once_and_for_each_stricter_namespace() {
+    fn upgraded_cluster_warns_for_default_and_stricter_namespaces() {
         let off = json!({});
         let found = messages(&[
             namespace("/", 1, &off),
@@ -196,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn unreadable_ancestor_is_a_warning_and_an_old_cluster_is_skipped() {
+    fn unreadable_ancestor_warns_and_old_cluster_is_skipped() {
         let found = messages(&[namespace("/strict", 2, &json!({}))]);
         assert!(found[1].contains("whose rules you cannot read"), "{found:?}");
         let found = messages(&[namespace("/", 1, &json!({"protectInherited": null}))]);

@@ -7,79 +7,80 @@ use kube::{Api, ResourceExt as _};
 
 use super::finding::{Finding, Status};
 use crate::connection::Connection;
-use crate::failure::{Failure, kubernetes};
+use crate::failure::{Failure, kube_failure};
 
 /// A verb on `RESOURCE[.GROUP][/SUBRESOURCE]`.
 type Permission = (&'static str, &'static str);
 
 /// Something that a user does, and the role that allows it.
-struct Need {
+struct Requirement {
     check: &'static str,
-    what: &'static str,
+    task: &'static str,
     permissions: &'static [Permission],
     role: &'static str,
     /// Status without the permissions: not everyone submits or reviews.
-    otherwise: Status,
+    status_if_missing: Status,
 }
 
-const IN_OWN_NAMESPACE: [Need; 3] = [
-    Need {
+const NAMESPACE_REQUIREMENTS: [Requirement; 3] = [
+    Requirement {
         check: "view",
-        what: "list config namespaces and requests",
+        task: "list config namespaces and requests",
         permissions: &[
             ("list", "confignamespaces.confman.io"),
             ("list", "publishrequests.confman.io"),
         ],
         role: "confman-view",
-        otherwise: Status::Failed,
+        status_if_missing: Status::Failed,
     },
-    Need {
+    Requirement {
         check: "submit",
-        what: "submit requests",
+        task: "submit requests",
         permissions: &[("create", "publishrequests.confman.io")],
         role: "confman-edit",
-        otherwise: Status::Warning,
+        status_if_missing: Status::Warning,
     },
-    Need {
+    Requirement {
         check: "review",
-        what: "review requests",
+        task: "review requests",
         permissions: &[
             ("approve", "confignamespaces.confman.io"),
             ("patch", "publishrequests.confman.io/status"),
         ],
         role: "confman-reviewer",
-        otherwise: Status::Warning,
+        status_if_missing: Status::Warning,
     },
 ];
 
-const PORT_FORWARD: Need = Need {
+const PORT_FORWARD: Requirement = Requirement {
     check: "port-forward",
-    what: "port-forward to the nodes",
+    task: "port-forward to the nodes",
     permissions: &[
         ("get", "pods"),
         ("get", "pods/portforward"),
         ("create", "pods/portforward"),
     ],
     role: "confman-reach-nodes",
-    otherwise: Status::Failed,
+    status_if_missing: Status::Failed,
 };
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
     let findings = findings(connection, cluster).await;
-    findings.unwrap_or_else(|failure| vec![Finding::of_failure("rbac", &failure)])
+    findings.unwrap_or_else(|failure| vec![Finding::from_failure("rbac", &failure)])
 }
 
 async fn findings(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Result<Vec<Finding>, Failure> {
     let mut findings = Vec::new();
-    for need in &IN_OWN_NAMESPACE {
-        findings.push(need.check(connection, &connection.namespace, None).await?);
+    for requirement in &NAMESPACE_REQUIREMENTS {
+        findings.push(requirement.check(connection, &connection.namespace, None).await?);
     }
     if connection.options.namespace.is_none() && findings.iter().all(|finding| finding.status != Status::Ok) {
         let message = format!(
             "you have no rights in {}, the namespace of your context",
             connection.namespace
         );
-        findings.push(Finding::warning("namespace", message).fix("choose your team's Kubernetes namespace with -n"));
+        findings
+            .push(Finding::warning("namespace", message).with_fix("choose your team's Kubernetes namespace with -n"));
     }
     let Some(cluster) = cluster else {
         return Ok(findings);
@@ -92,35 +93,35 @@ async fn findings(connection: &Connection, cluster: Option<&ConfmanCluster>) -> 
         findings.push(PORT_FORWARD.check(connection, &namespace, Some(&pod)).await?);
     }
     for (verb, resource) in [("get", "secrets"), ("create", "pods"), ("create", "pods/exec")] {
-        if may(connection, (verb, resource), Some(&namespace), None).await? {
+        if is_allowed(connection, (verb, resource), Some(&namespace), None).await? {
             let risk = format!("you may {verb} {resource} in {namespace}, which gives full control of the cluster");
             let fix = "keep this for break-glass admins; give others only the confman-* roles there";
-            findings.push(Finding::warning("cluster-secrets", risk).fix(fix));
+            findings.push(Finding::warning("cluster-secrets", risk).with_fix(fix));
             break;
         }
     }
-    if may(connection, ("impersonate", "users"), None, None).await? {
+    if is_allowed(connection, ("impersonate", "users"), None, None).await? {
         let risk = "you may impersonate any user, and so approve your own requests";
-        findings.push(Finding::warning("impersonation", risk).fix("keep this for break-glass admins"));
+        findings.push(Finding::warning("impersonation", risk).with_fix("keep this for break-glass admins"));
     }
     Ok(findings)
 }
 
-impl Need {
+impl Requirement {
     async fn check(&self, connection: &Connection, namespace: &str, name: Option<&str>) -> Result<Finding, Failure> {
-        let Self { check, what, role, .. } = *self;
+        let Self { check, task, role, .. } = *self;
         for permission in self.permissions {
-            if !may(connection, *permission, Some(namespace), name).await? {
+            if !is_allowed(connection, *permission, Some(namespace), name).await? {
                 let fix = format!("kubectl -n {namespace} create rolebinding NAME --clusterrole={role} --user=YOU");
-                let message = format!("you may not {what} in {namespace}");
-                return Ok(Finding::new(check, self.otherwise, message).fix(fix));
+                let message = format!("you may not {task} in {namespace}");
+                return Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix));
             }
         }
-        Ok(Finding::ok(check, format!("you may {what} in {namespace}")))
+        Ok(Finding::ok(check, format!("you may {task} in {namespace}")))
     }
 }
 
-async fn may(
+async fn is_allowed(
     connection: &Connection,
     (verb, resource): Permission,
     namespace: Option<&str>,
@@ -144,7 +145,7 @@ async fn may(
         ..SelfSubjectAccessReview::default()
     };
     let api = Api::all(connection.client.clone());
-    let answer = api.create(&PostParams::default(), &review).await;
-    let answer = answer.map_err(|error| kubernetes("check your permissions", &error))?;
-    Ok(answer.status.is_some_and(|status| status.allowed))
+    let response = api.create(&PostParams::default(), &review).await;
+    let response = response.map_err(|error| kube_failure("check your permissions", &error))?;
+    Ok(response.status.is_some_and(|status| status.allowed))
 }

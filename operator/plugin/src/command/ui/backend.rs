@@ -15,15 +15,15 @@ use super::reply::{self, Reply};
 use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::governance::Governed as _;
-use crate::nodes::Nodes;
+use crate::nodes::NodeConnection;
 
 /// Shortest time between two attempts to reconnect.
-const RECONNECT_PAUSE: Duration = Duration::from_secs(2);
+const MIN_RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct Backend {
     connection: Connection,
     pub(super) cluster: ClusterRef,
-    nodes: RefCell<Rc<Nodes>>,
+    nodes: RefCell<Rc<NodeConnection>>,
     connected_at: Cell<Instant>,
 }
 
@@ -31,19 +31,19 @@ impl Backend {
     pub(super) async fn connect(connection: Connection) -> Result<Self, Failure> {
         let cluster = connection.cluster(None).await?;
         Ok(Self {
-            nodes: RefCell::new(Rc::new(Nodes::of_cluster(&connection, &cluster, None).await?)),
+            nodes: RefCell::new(Rc::new(NodeConnection::for_cluster(&connection, &cluster, None).await?)),
             cluster: ConfmanCluster::cluster(&cluster),
             connection,
             connected_at: Cell::new(Instant::now()),
         })
     }
 
-    pub(super) fn nodes(&self) -> Rc<Nodes> {
+    pub(super) fn nodes(&self) -> Rc<NodeConnection> {
         Rc::clone(&self.nodes.borrow())
     }
 
     /// The same user in the Kubernetes namespace of an object.
-    pub(super) fn kubernetes(&self, namespace: &str) -> Connection {
+    pub(super) fn connection_in(&self, namespace: &str) -> Connection {
         Connection {
             namespace: namespace.to_owned(),
             ..self.connection.clone()
@@ -58,16 +58,16 @@ impl Backend {
     /// has expired.
     pub(super) async fn call<T>(&self, call: impl AsyncFn(&Client) -> Result<T, ClientError>) -> Result<T, Problem> {
         let attempt = async || call(&self.nodes().client.with_consistency(Consistency::Linearizable)).await;
-        let mut answer = attempt().await;
-        let is_lost = |error: &ClientError| {
+        let mut result = attempt().await;
+        let needs_reconnect = |error: &ClientError| {
             matches!(error, ClientError::Unreachable(_)) || error.problem().is_some_and(|problem| problem.status == 401)
         };
-        if answer.as_ref().is_err_and(is_lost) && self.connected_at.get().elapsed() >= RECONNECT_PAUSE {
+        if result.as_ref().is_err_and(needs_reconnect) && self.connected_at.get().elapsed() >= MIN_RECONNECT_INTERVAL {
             self.connected_at.set(Instant::now());
-            let nodes = Box::pin(Nodes::of(&self.connection, Some(&self.cluster))).await;
-            self.nodes.replace(Rc::new(nodes.map_err(reply::of_failure)?));
-            answer = attempt().await;
+            let nodes = Box::pin(NodeConnection::connect(&self.connection, Some(&self.cluster))).await;
+            self.nodes.replace(Rc::new(nodes.map_err(reply::failure_to_problem)?));
+            result = attempt().await;
         }
-        answer.map_err(|error| reply::of_error(&error))
+        result.map_err(|error| reply::client_error_to_problem(&error))
     }
 }

@@ -12,28 +12,28 @@ use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::backend::Backend;
-use super::kubernetes::REQUESTS;
+use super::kubernetes::REQUESTS_PATH;
 use super::reply::{self, Reply};
 use crate::delivery;
 
 /// Whether `request` reads one publish request.
-pub(super) fn is_for(request: &Request<Bytes>) -> bool {
+pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
     let id = request
         .uri()
         .path()
-        .strip_prefix(REQUESTS)
+        .strip_prefix(REQUESTS_PATH)
         .and_then(|rest| rest.strip_prefix('/'));
     request.method() == Method::GET && id.is_some_and(|id| !id.contains('/'))
 }
 
 /// The nodes' `answer`, with `delivery` if the request's object has a `Delivered` condition.
-pub(super) async fn add(backend: &Backend, answer: Reply) -> Result<Reply, Problem> {
-    if answer.status() != StatusCode::OK {
-        return Ok(answer);
+pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Result<Reply, Problem> {
+    if response.status() != StatusCode::OK {
+        return Ok(response);
     }
-    let (head, body) = answer.into_parts();
-    let broken = |error| Problem::new(ProblemType::NoLeader, format!("the response was interrupted: {error}"));
-    let body = body.collect().await.map_err(broken)?.to_bytes();
+    let (head, body) = response.into_parts();
+    let interrupted = |error| Problem::new(ProblemType::NoLeader, format!("the response was interrupted: {error}"));
+    let body = body.collect().await.map_err(interrupted)?.to_bytes();
     Ok(match with_delivery(backend, &body).await {
         Some(members) => reply::json(StatusCode::OK, &members),
         None => Reply::from_parts(head, body.into()),
@@ -45,13 +45,13 @@ async fn with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String
     let view: PublishRequestView = serde_json::from_slice(body).ok()?;
     let named = view.object.filter(|_| view.state.is_final())?;
     let object = backend
-        .kubernetes(&named.kubernetes_namespace)
-        .request(&named.name)
+        .connection_in(&named.kubernetes_namespace)
+        .get_request(&named.name)
         .await
         .ok()?;
     let is_same = object.uid().as_deref() == Some(view.id.as_str());
     let status = object.status.filter(|_| is_same)?;
-    let delivered = delivery::condition(&status)?;
+    let delivered = delivery::delivered_condition(&status)?;
     let progress = json!({"reason": delivered.reason, "message": delivered.message, "workloads": status.delivery});
     let mut members: BTreeMap<_, _> = serde_json::from_slice(body).ok()?;
     members.insert("delivery".to_owned(), to_raw_value(&progress).ok()?);

@@ -9,14 +9,14 @@ use http::HeaderMap;
 use http::header::{AUTHORIZATION, ORIGIN};
 use subtle::ConstantTimeEq as _;
 
-use crate::failure::{Failure, Kind};
-use crate::output::tell;
+use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
 
 /// How long the browser has to open the launch path. Without a browser, it would stay valid for the whole run.
-const LAUNCH_WITHIN: Duration = Duration::from_mins(1);
+const LAUNCH_TTL: Duration = Duration::from_mins(1);
 
 /// The secrets of one run.
-pub(super) struct Guard {
+pub(super) struct SessionGuard {
     secret: String,
     /// The browser is started with this path, since other users can read its arguments. It works once.
     launch_path: String,
@@ -24,17 +24,17 @@ pub(super) struct Guard {
     launch_deadline: Cell<Option<Instant>>,
 }
 
-impl Guard {
+impl SessionGuard {
     pub(super) fn new() -> Result<Self, Failure> {
         let random = || {
             let mut bytes = [0; 32];
             let filled = getrandom::fill(&mut bytes).map(|()| hex::encode(bytes));
-            filled.map_err(|error| Kind::Fault.because(format!("cannot generate a secret: {error}")))
+            filled.map_err(|error| FailureKind::Runtime.with_message(format!("cannot generate a secret: {error}")))
         };
         Ok(Self {
             secret: random()?,
             launch_path: format!("/launch/{}", random()?),
-            launch_deadline: Cell::new(Some(Instant::now() + LAUNCH_WITHIN)),
+            launch_deadline: Cell::new(Some(Instant::now() + LAUNCH_TTL)),
         })
     }
 
@@ -48,12 +48,12 @@ impl Guard {
     }
 
     /// The link, the first time that `path` is the launch path, unless that has expired.
-    pub(super) fn launch(&self, path: &str, now: Instant) -> Option<String> {
-        if !is_same(path, &self.launch_path) {
+    pub(super) fn redeem_launch_path(&self, path: &str, now: Instant) -> Option<String> {
+        if !constant_time_eq(path, &self.launch_path) {
             return None;
         }
         let Some(deadline) = self.launch_deadline.take() else {
-            tell(
+            print_notice(
                 "Warning: the browser's one-time link was opened twice. If another user of this machine may have been \
                  first, press Ctrl-C and start again with --no-browser.",
             );
@@ -65,7 +65,7 @@ impl Guard {
     pub(super) fn check_secret(&self, headers: &HeaderMap) -> Result<(), Problem> {
         let header = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
         let given = header.and_then(|header| header.strip_prefix("Bearer "));
-        if given.is_some_and(|given| is_same(given, &self.secret)) {
+        if given.is_some_and(|given| constant_time_eq(given, &self.secret)) {
             return Ok(());
         }
         let detail = "open the link that `kubectl confman ui` printed; each run has a new one";
@@ -74,17 +74,17 @@ impl Guard {
 }
 
 /// Refuses a request that another site sent, or that reached the loopback under another name.
-pub(super) fn check_site(headers: &HeaderMap) -> Result<(), Problem> {
-    let refuse =
+pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Problem> {
+    let reject =
         |field| Problem::new(ProblemType::Forbidden, "only the console itself may call this server").field(field);
-    let host = loopback_host(headers).ok_or_else(|| refuse("Host"))?;
+    let host = loopback_host(headers).ok_or_else(|| reject("Host"))?;
     match headers.get(ORIGIN) {
-        Some(origin) if *origin != format!("http://{host}") => Err(refuse("Origin")),
+        Some(origin) if *origin != format!("http://{host}") => Err(reject("Origin")),
         Some(_) | None => Ok(()),
     }
 }
 
-fn is_same(given: &str, secret: &str) -> bool {
+fn constant_time_eq(given: &str, secret: &str) -> bool {
     given.as_bytes().ct_eq(secret.as_bytes()).into()
 }
 
@@ -93,17 +93,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_launch_path_gives_the_secret_once() {
-        let guard = Guard::new().expect("randomness");
+    fn launch_path_reveals_secret_only_once() {
+        let guard = SessionGuard::new().expect("randomness");
         let now = Instant::now();
-        assert_eq!(guard.launch("/launch/guess", now), None);
-        assert_eq!(guard.launch(guard.launch_path(), now), Some(guard.link()));
-        assert_eq!(guard.launch(guard.launch_path(), now), None);
+        assert_eq!(guard.redeem_launch_path("/launch/guess", now), None);
+        assert_eq!(guard.redeem_launch_path(guard.launch_path(), now), Some(guard.link()));
+        assert_eq!(guard.redeem_launch_path(guard.launch_path(), now), None);
     }
 
     #[test]
-    fn the_launch_path_expires() {
-        let guard = Guard::new().expect("randomness");
-        assert_eq!(guard.launch(guard.launch_path(), Instant::now() + LAUNCH_WITHIN), None);
+    fn launch_path_expires() {
+        let guard = SessionGuard::new().expect("randomness");
+        assert_eq!(
+            guard.redeem_launch_path(guard.launch_path(), Instant::now() + LAUNCH_TTL),
+            None
+        );
     }
 }

@@ -15,33 +15,36 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::backend::Backend;
-use super::reply::{self, Reply, of_failure};
-use crate::command::decide::{self, Consent};
+use super::reply::{self, Reply, failure_to_problem};
+use crate::command::decide::{self, DecisionArgs};
 use crate::command::{restore, submit, undo};
 use crate::governance::Governed;
+use crate::outcome::Decision;
 use crate::terms::TermOptions;
-use crate::value::About;
-use crate::verdict::Decision;
+use crate::value::RequestArgs;
 
-pub(super) const REQUESTS: &str = "/api/v1/publish-requests";
-const ROLLBACK: &str = "/api/v1/rollback";
+pub(super) const REQUESTS_PATH: &str = "/api/v1/publish-requests";
+const ROLLBACK_PATH: &str = "/api/v1/rollback";
 
 /// Submits or decides through Kubernetes; none if `request` is one for the nodes.
-pub(super) async fn write(backend: &Backend, request: &Request<Bytes>) -> Result<Option<Reply>, Problem> {
+pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) -> Result<Option<Reply>, Problem> {
     let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
     if request.method() != Method::POST || query.split('&').any(|parameter| parameter == "dryRun=true") {
         return Ok(None);
     }
-    let (status, view) = if path == REQUESTS {
-        (StatusCode::CREATED, Box::pin(open(backend, &parse(request)?)).await?)
-    } else if path.starts_with(ROLLBACK) {
-        let key = target::key(target::strip_route_prefix(path, ROLLBACK))?;
+    let (status, view) = if path == REQUESTS_PATH {
+        (
+            StatusCode::CREATED,
+            Box::pin(open_request(backend, &parse(request)?)).await?,
+        )
+    } else if path.starts_with(ROLLBACK_PATH) {
+        let key = target::key(target::strip_route_prefix(path, ROLLBACK_PATH))?;
         let RollbackBody { to_version, comment } = parse(request)?;
         let change = json!({"key": key.key, "operation": "Rollback", "toVersion": to_version});
         let body = json!({"namespace": key.namespace, "changes": [change], "reason": comment});
         let body = from_json(body.to_string().as_bytes())?;
-        (StatusCode::ACCEPTED, Box::pin(open(backend, &body)).await?)
-    } else if let Some((id, decision)) = decision_in(path) {
+        (StatusCode::ACCEPTED, Box::pin(open_request(backend, &body)).await?)
+    } else if let Some((id, decision)) = parse_decision_path(path) {
         let body = if request.body().is_empty() {
             DecisionBody::default()
         } else {
@@ -63,8 +66,8 @@ fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         .map_err(|error| Problem::new(ProblemType::InvalidBody, error.to_string()).field("body"))
 }
 
-fn decision_in(path: &str) -> Option<(RequestId, Decision)> {
-    let (id, action) = path.strip_prefix(REQUESTS)?.strip_prefix('/')?.split_once('/')?;
+fn parse_decision_path(path: &str) -> Option<(RequestId, Decision)> {
+    let (id, action) = path.strip_prefix(REQUESTS_PATH)?.strip_prefix('/')?.split_once('/')?;
     let all = [
         Decision::Approve,
         Decision::Reject,
@@ -79,7 +82,7 @@ fn decision_in(path: &str) -> Option<(RequestId, Decision)> {
 }
 
 /// The `ConfigNamespace` that manages `path`, and whether the namespace takes requests from Kubernetes.
-async fn claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim, bool)>, Problem> {
+async fn find_claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim, bool)>, Problem> {
     let found = backend.call(async |client| client.namespace(path).await).await?;
     Ok(found.and_then(|view| {
         let channels = view.effective.and_then(|effective| effective.workflow.channels);
@@ -87,42 +90,42 @@ async fn claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim,
     }))
 }
 
-async fn read(backend: &Backend, id: &RequestId) -> Result<PublishRequestView, Problem> {
+async fn get_request(backend: &Backend, id: &RequestId) -> Result<PublishRequestView, Problem> {
     let found = backend.call(async |client| client.publish_request(id).await).await?;
     found.ok_or_else(|| Problem::new(ProblemType::NotFound, "there is no such request that you may read"))
 }
 
 /// Creates the `PublishRequest` for a change set. The nodes validate it first, and resolve a revert into its changes.
-async fn open(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishRequestView>, Problem> {
-    let Some((claim, true)) = claim(backend, &body.namespace).await? else {
+async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishRequestView>, Problem> {
+    let Some((claim, true)) = find_claim(backend, &body.namespace).await? else {
         return Ok(None);
     };
     let plan = backend.call(async |client| client.plan_change_set(body).await).await?;
     let changes = match &body.changes {
         Some(changes) => changes
             .iter()
-            .map(|change| spec_of(change, &plan))
+            .map(|change| to_spec_change(change, &plan))
             .collect::<Result<_, _>>()?,
-        None => restore::changes(&plan),
+        None => restore::planned_changes(&plan),
     };
     let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision});
-    let about = About {
+    let about = RequestArgs {
         terms: TermOptions {
             undo_window: body.undo_window,
             auto_undo: body.auto_undo,
             publish_at: body.publish_at,
         },
-        ..About::default()
+        ..RequestArgs::default()
     };
-    let request = about.request(spec).map_err(of_failure)?;
-    let opened = submit::open(&backend.kubernetes(&claim.kubernetes_namespace), request).await;
-    let id = target::request_id(&opened.map_err(of_failure)?.object.uid().unwrap_or_default())?;
-    read(backend, &id).await.map(Some)
+    let request = about.build_request(spec).map_err(failure_to_problem)?;
+    let opened = submit::open(&backend.connection_in(&claim.kubernetes_namespace), request).await;
+    let id = target::request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
+    get_request(backend, &id).await.map(Some)
 }
 
 /// One entry of `spec.changes`. JSON goes as text, which the API server does not alter.
-fn spec_of(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<Value, Problem> {
+fn to_spec_change(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<Value, Problem> {
     let planned = plan.changes.iter().find(|planned| planned.key == change.key);
     let is_secret = planned.map_or(plan.sensitive, |planned| planned.sensitive);
     if is_secret && (change.value.is_some() || change.text.is_some() || change.binary.is_some()) {
@@ -147,40 +150,40 @@ async fn decide(
     decision: Decision,
     body: DecisionBody,
 ) -> Result<Option<PublishRequestView>, Problem> {
-    let request = read(backend, id).await?;
-    let Some((namespace, address)) = object_of(backend, &request).await? else {
+    let request = get_request(backend, id).await?;
+    let Some((namespace, address)) = review_target(backend, &request).await? else {
         return Ok(None);
     };
     if body.digest != Some(request.digest) {
         let detail = format!("the digest of {id} is {}; read it again", request.digest);
         return Err(Problem::new(ProblemType::DigestMismatch, detail).field("digest"));
     }
-    let consent = Consent::given(address, request.digest.to_string(), body.comment);
-    let connection = backend.kubernetes(&namespace);
+    let args = DecisionArgs::confirmed(address, request.digest.to_string(), body.comment);
+    let connection = backend.connection_in(&namespace);
     let decided = if decision == Decision::Undo {
-        Box::pin(undo::run(&connection, &consent)).await
+        Box::pin(undo::run(&connection, &args)).await
     } else {
-        Box::pin(decide::run(&connection, &consent, decision)).await
+        Box::pin(decide::run(&connection, &args, decision)).await
     };
-    let after = read(backend, id).await?;
+    let after = get_request(backend, id).await?;
     match decided {
         Ok(()) => Ok(Some(after)),
         Err(failure) if after.state.to_string() == "Superseded" => {
             Err(Problem::new(ProblemType::Superseded, failure.message))
         }
-        Err(failure) => Err(of_failure(failure)),
+        Err(failure) => Err(failure_to_problem(failure)),
     }
 }
 
 /// The Kubernetes namespace of the object that takes the reviews of `request`, and the name that commands give it.
-async fn object_of(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
+async fn review_target(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
     if let Some(object) = &request.object {
         let found = backend
-            .kubernetes(&object.kubernetes_namespace)
-            .request(&object.name)
+            .connection_in(&object.kubernetes_namespace)
+            .get_request(&object.name)
             .await;
         // An object made again under that name is another request, and can have the same digest.
-        if found.map_err(of_failure)?.uid().as_deref() != Some(request.id.as_str()) {
+        if found.map_err(failure_to_problem)?.uid().as_deref() != Some(request.id.as_str()) {
             let detail = format!("{} was deleted, and another request has its name now", object.name);
             return Err(Problem::new(ProblemType::Conflict, detail));
         }
@@ -190,14 +193,19 @@ async fn object_of(backend: &Backend, request: &PublishRequestView) -> Result<Op
         // An object that adopts a namespace does not manage it until this change is approved.
         Some(GovernanceChange::Settings(change)) => match &change.claim {
             Some(claim) => {
-                let found = waiting::<ConfigNamespace>(backend, &claim.kubernetes_namespace, &claim.name, &request.id);
+                let found = governance_target::<ConfigNamespace>(
+                    backend,
+                    &claim.kubernetes_namespace,
+                    &claim.name,
+                    &request.id,
+                );
                 found.await.map(Some)
             }
             None => Ok(None),
         },
         Some(GovernanceChange::Cluster(_)) => {
             let namespace = backend.cluster.namespace.as_deref().unwrap_or_default();
-            let found = waiting::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
+            let found = governance_target::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
             found.await.map(Some)
         }
         Some(GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_)) | None => {
@@ -207,29 +215,29 @@ async fn object_of(backend: &Backend, request: &PublishRequestView) -> Result<Op
 }
 
 /// The object in whose status the governance change `id` must be waiting.
-async fn waiting<K: Governed>(
+async fn governance_target<K: Governed>(
     backend: &Backend,
     namespace: &str,
     name: &str,
     id: &RequestId,
 ) -> Result<(String, String), Problem> {
     let object = backend
-        .kubernetes(namespace)
-        .named::<K>(name)
+        .connection_in(namespace)
+        .get::<K>(name)
         .await
-        .map_err(of_failure)?;
-    let waits = object
-        .standing()
+        .map_err(failure_to_problem)?;
+    let is_pending = object
+        .governance_state()
         .pending
         .is_some_and(|pending| pending.request_id == id.as_str());
-    if !waits {
+    if !is_pending {
         let detail = format!(
             "{id} is not pending in the status of {}; read it again",
-            object.address()
+            object.qualified_name()
         );
         return Err(Problem::new(ProblemType::Conflict, detail));
     }
-    Ok((namespace.to_owned(), object.address()))
+    Ok((namespace.to_owned(), object.qualified_name()))
 }
 
 /// The `ConfigSet` objects of the config namespace in the query, with their keys.
@@ -237,12 +245,12 @@ pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, P
     let given = uri.query().and_then(|query| query.strip_prefix("namespace="));
     let path = target::namespace(&given.unwrap_or_default().replace("%2F", "/"))?;
     let mut items = Vec::new();
-    if let Some((claim, _)) = claim(backend, &path).await? {
+    if let Some((claim, _)) = find_claim(backend, &path).await? {
         let sets = backend
-            .kubernetes(&claim.kubernetes_namespace)
+            .connection_in(&claim.kubernetes_namespace)
             .list::<ConfigSet>()
             .await;
-        let sets = sets.map_err(of_failure)?;
+        let sets = sets.map_err(failure_to_problem)?;
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == claim.name) {
             let keys: Vec<_> = desired_values(&set.spec).unwrap_or_default().into_keys().collect();
             items

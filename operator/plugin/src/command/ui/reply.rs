@@ -6,7 +6,7 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 
 pub(super) type Reply = Response<RelayBody>;
 
@@ -32,19 +32,19 @@ fn with_type(status: StatusCode, media_type: &'static str, body: &impl Serialize
     response
 }
 
-pub(super) fn of_failure(Failure { kind, message }: Failure) -> Problem {
+pub(super) fn failure_to_problem(Failure { kind, message }: Failure) -> Problem {
     let kind = match kind {
-        Kind::Usage => ProblemType::InvalidBody,
-        Kind::Refused => ProblemType::Forbidden,
-        Kind::NotFound => ProblemType::NotFound,
-        Kind::Unfinished => ProblemType::OutcomeUnknown,
-        Kind::Alarm => ProblemType::Conflict,
-        Kind::Fault | Kind::Unread | Kind::Differs => ProblemType::Internal,
+        FailureKind::Usage => ProblemType::InvalidBody,
+        FailureKind::Rejected => ProblemType::Forbidden,
+        FailureKind::NotFound => ProblemType::NotFound,
+        FailureKind::Timeout => ProblemType::OutcomeUnknown,
+        FailureKind::Integrity => ProblemType::Conflict,
+        FailureKind::Runtime | FailureKind::BrokenPipe | FailureKind::DiffFound => ProblemType::Internal,
     };
     Problem::new(kind, message)
 }
 
-pub(super) fn of_error(error: &ClientError) -> Problem {
+pub(super) fn client_error_to_problem(error: &ClientError) -> Problem {
     match error {
         // To the console, 401 means that its link is out of date.
         ClientError::Problem(problem) if problem.status == 401 => Problem::new(

@@ -9,39 +9,39 @@ use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 /// `kubectl confman` as the caller types it again: in the same place, as the same person.
-pub(crate) const KUBECTL_CONFMAN: Typed = Typed;
+pub(crate) const KUBECTL_CONFMAN: CommandPrefix = CommandPrefix;
 
 /// Options as they were typed, each with a space before it. One command line is read in the life of this program; before that
 /// nothing was given.
-static GIVEN: OnceLock<String> = OnceLock::new();
+static REPEATED_OPTIONS: OnceLock<String> = OnceLock::new();
 
 /// What the caller has typed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Typed;
+pub(crate) struct CommandPrefix;
 
-impl fmt::Display for Typed {
+impl fmt::Display for CommandPrefix {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let options = GIVEN.get().map_or("", String::as_str);
+        let options = REPEATED_OPTIONS.get().map_or("", String::as_str);
         write!(formatter, "kubectl confman{options}")
     }
 }
 
 /// `kubectl confman` as others type it to decide about `request`: their contexts are their own, and may be in another Kubernetes
 /// namespace.
-pub(crate) fn for_others(request: &PublishRequest) -> String {
-    let place = request.namespace().map(|namespace| format!(" -n {namespace}"));
-    format!("kubectl confman{}", place.unwrap_or_default())
+pub(crate) fn prefix_for_others(request: &PublishRequest) -> String {
+    let namespace_flag = request.namespace().map(|namespace| format!(" -n {namespace}"));
+    format!("kubectl confman{}", namespace_flag.unwrap_or_default())
 }
 
 /// Remembers what was given on the command line.
-pub(crate) fn remember(command: &Command, matches: &ArgMatches) {
+pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
     // It is read once.
-    let _ = GIVEN.set(given(command, matches));
+    let _ = REPEATED_OPTIONS.set(options_to_repeat(command, matches));
 }
 
 /// How Kubernetes and the nodes are reached. Credentials are not repeated: screens are copied to others.
-pub(crate) fn given(command: &Command, matches: &ArgMatches) -> String {
-    let mut given = String::new();
+pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> String {
+    let mut options = String::new();
     for argument in command.get_arguments() {
         let is_repeated = argument.get_help_heading().is_some() && !argument.is_hide_env_values_set();
         let id = argument.get_id().as_str();
@@ -54,18 +54,18 @@ pub(crate) fn given(command: &Command, matches: &ArgMatches) -> String {
             name => format!("--{name}"),
         };
         if !argument.get_action().takes_values() {
-            given.extend([" ", &name]);
+            options.extend([" ", &name]);
             continue;
         }
         for value in matches.get_raw(id).into_iter().flatten() {
-            given.extend([" ", &name, " ", &quoted(&value.to_string_lossy())]);
+            options.extend([" ", &name, " ", &shell_quote(&value.to_string_lossy())]);
         }
     }
-    given
+    options
 }
 
 /// A word as a shell reads it.
-pub(crate) fn quoted(word: &str) -> String {
+pub(crate) fn shell_quote(word: &str) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_owned();

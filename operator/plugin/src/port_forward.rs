@@ -15,16 +15,16 @@ pub(crate) fn connector() -> Result<TlsConnector, Error> {
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(OneOfThePod(provider)))
+        .with_custom_certificate_verifier(Arc::new(PortForwardVerifier(provider)))
         .with_no_client_auth();
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
 /// Whoever answers in the pod is the node; that it holds the key of its certificate is verified all the same.
 #[derive(Debug)]
-struct OneOfThePod(Arc<CryptoProvider>);
+struct PortForwardVerifier(Arc<CryptoProvider>);
 
-impl ServerCertVerifier for OneOfThePod {
+impl ServerCertVerifier for PortForwardVerifier {
     fn verify_server_cert(
         &self,
         _end_entity: &CertificateDer<'_>,

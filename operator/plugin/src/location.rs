@@ -5,11 +5,11 @@ use confman_crds::{ClusterRef, ConfigNamespace};
 use kube::ResourceExt as _;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, FailureKind};
 
 /// A config namespace, or a key in one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct ConfigLocation {
     /// The config namespace.
     pub(crate) namespace: NamespacePath,
     /// The key, if one is meant.
@@ -18,30 +18,30 @@ pub(crate) struct Place {
     pub(crate) object: Option<(String, ClusterRef)>,
 }
 
-impl Place {
+impl ConfigLocation {
     /// Finds what `text` names.
     pub(crate) async fn find(connection: &Connection, text: &str) -> Result<Self, Failure> {
         let namespaces = connection.list().await?;
-        let mut found = Self::among(&namespaces, text);
+        let mut found = Self::resolve(&namespaces, text);
         if let Err(failure) = &mut found
             && namespaces.is_empty()
         {
             failure.message.push('\n');
-            failure.message += &connection.elsewhere().await;
+            failure.message += &connection.other_namespaces_hint().await;
         }
         found
     }
 
     /// Likewise; without a text the `ConfigNamespace` that has all others here below it, or everything.
-    pub(crate) async fn find_or_all(connection: &Connection, text: Option<&str>) -> Result<Self, Failure> {
+    pub(crate) async fn find_or_default(connection: &Connection, text: Option<&str>) -> Result<Self, Failure> {
         let namespaces = connection.list::<ConfigNamespace>().await?;
-        Self::among(&namespaces, text.unwrap_or_else(|| topmost(&namespaces)))
+        Self::resolve(&namespaces, text.unwrap_or_else(|| topmost_path(&namespaces)))
     }
 
     /// Finds what `text` names, given every `ConfigNamespace` of the Kubernetes namespace.
-    pub(crate) fn among(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
+    pub(crate) fn resolve(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') {
-            return Self::by_path(namespaces, text);
+            return Self::resolve_path(namespaces, text);
         }
         let (name, key) = text
             .split_once('/')
@@ -53,29 +53,34 @@ impl Place {
             } else {
                 format!("it has {}", known.join(", "))
             };
-            return Err(Kind::NotFound.because(format!(
+            return Err(FailureKind::NotFound.with_message(format!(
                 "{text}: there is no ConfigNamespace {name} in this Kubernetes namespace: {known}.\nA whole path begins with a /"
             )));
         };
-        Self::of(text, &object.spec.path, key, Some(object))
+        Self::from_parts(text, &object.spec.path, key, Some(object))
     }
 
-    fn by_path(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
+    fn resolve_path(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
         let declared = |path: &str| namespaces.iter().find(|object| object.spec.path == path);
         if let Some(object) = declared(text) {
-            return Self::of(text, text, None, Some(object));
+            return Self::from_parts(text, text, None, Some(object));
         }
         let (parent, last) = text.rsplit_once('/').unwrap_or(("", text));
         let parent = if parent.is_empty() { "/" } else { parent };
         let key = Some(last).filter(|last| !last.is_empty());
-        Self::of(text, parent, key, declared(parent))
+        Self::from_parts(text, parent, key, declared(parent))
     }
 
-    fn of(text: &str, path: &str, key: Option<&str>, object: Option<&ConfigNamespace>) -> Result<Self, Failure> {
-        let wrong = |error: &dyn std::error::Error| Kind::Usage.because(format!("{text}: {error}"));
+    fn from_parts(
+        text: &str,
+        path: &str,
+        key: Option<&str>,
+        object: Option<&ConfigNamespace>,
+    ) -> Result<Self, Failure> {
+        let invalid = |error: &dyn std::error::Error| FailureKind::Usage.with_message(format!("{text}: {error}"));
         Ok(Self {
-            namespace: NamespacePath::parse(path).map_err(|error| wrong(&error))?,
-            key: key.map(ConfigKey::parse).transpose().map_err(|error| wrong(&error))?,
+            namespace: NamespacePath::parse(path).map_err(|error| invalid(&error))?,
+            key: key.map(ConfigKey::parse).transpose().map_err(|error| invalid(&error))?,
             object: object.map(|object| (object.name_any(), object.spec.cluster_ref.clone())),
         })
     }
@@ -88,7 +93,7 @@ impl Place {
     /// The key, which must have been given.
     pub(crate) fn key(&self) -> Result<&ConfigKey, Failure> {
         self.key.as_ref().ok_or_else(|| {
-            Kind::Usage.because(format!(
+            FailureKind::Usage.with_message(format!(
                 "{} is a config namespace: name a key in it, as in {0}/KEY",
                 self.namespace
             ))
@@ -105,22 +110,22 @@ impl Place {
 
     /// The whole path as a namespace: what looked like a key may be one that no object here declares.
     pub(crate) fn as_namespace(&self) -> Result<NamespacePath, Failure> {
-        NamespacePath::parse(&self.path()).map_err(|error| Kind::Usage.because(error.to_string()))
+        NamespacePath::parse(&self.path()).map_err(|error| FailureKind::Usage.with_message(error.to_string()))
     }
 }
 
 /// The path that all others are below; `/` where there is none.
-fn topmost(namespaces: &[ConfigNamespace]) -> &str {
+fn topmost_path(namespaces: &[ConfigNamespace]) -> &str {
     let shortest = namespaces
         .iter()
         .map(|object| object.spec.path.as_str())
         .min_by_key(|path| path.len());
     let top = shortest.unwrap_or("/");
-    let holds = |object: &ConfigNamespace| {
+    let is_within_top = |object: &ConfigNamespace| {
         let rest = object.spec.path.strip_prefix(top);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    if namespaces.iter().all(holds) { top } else { "/" }
+    if namespaces.iter().all(is_within_top) { top } else { "/" }
 }
 
 #[cfg(test)]
@@ -136,10 +141,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_above_all_others_is_meant_where_nothing_is_named() {
+    fn default_location_is_topmost_config_namespace() {
         let top = |paths: &[&str]| {
             let objects: Vec<_> = paths.iter().map(|path| object("any", path)).collect();
-            topmost(&objects).to_owned()
+            topmost_path(&objects).to_owned()
         };
         assert_eq!(top(&["/teams/payments", "/teams", "/teams/shop"]), "/teams");
         assert_eq!(top(&["/teams/payments"]), "/teams/payments");
@@ -148,32 +153,32 @@ mod tests {
         assert_eq!(top(&[]), "/");
     }
 
-    fn found(text: &str) -> Result<(String, Option<String>), Failure> {
+    fn resolved(text: &str) -> Result<(String, Option<String>), Failure> {
         let known = [object("payments", "/teams/payments"), object("teams", "/teams")];
-        let place = Place::among(&known, text)?;
-        Ok((place.path(), place.object.map(|(name, _)| name)))
+        let location = ConfigLocation::resolve(&known, text)?;
+        Ok((location.path(), location.object.map(|(name, _)| name)))
     }
 
     #[test]
-    fn a_key_is_named_by_the_object_or_by_the_whole_path() {
+    fn key_resolves_by_object_name_or_absolute_path() {
         let key = Ok(("/teams/payments/rate-limit".to_owned(), Some("payments".to_owned())));
-        assert_eq!(found("payments/rate-limit"), key);
-        assert_eq!(found("/teams/payments/rate-limit"), key);
+        assert_eq!(resolved("payments/rate-limit"), key);
+        assert_eq!(resolved("/teams/payments/rate-limit"), key);
         let namespace = Ok(("/teams/payments".to_owned(), Some("payments".to_owned())));
-        assert_eq!(found("payments"), namespace);
-        assert_eq!(found("/teams/payments"), namespace);
-        assert_eq!(found("/shop/rate"), Ok(("/shop/rate".to_owned(), None)));
-        assert_eq!(found("/"), Ok(("/".to_owned(), None)));
+        assert_eq!(resolved("payments"), namespace);
+        assert_eq!(resolved("/teams/payments"), namespace);
+        assert_eq!(resolved("/shop/rate"), Ok(("/shop/rate".to_owned(), None)));
+        assert_eq!(resolved("/"), Ok(("/".to_owned(), None)));
     }
 
     #[test]
-    fn an_unknown_name_is_answered_with_the_known_ones() {
-        let message = found("payment/rate-limit").expect_err("no such object").message;
+    fn unknown_name_error_lists_known_names() {
+        let message = resolved("payment/rate-limit").expect_err("no such object").message;
         assert!(
             message.contains("no ConfigNamespace payment in") && message.contains("it has payments, teams"),
             "{message}"
         );
-        let message = found("payments/rate/limit").expect_err("no key").message;
+        let message = resolved("payments/rate/limit").expect_err("no key").message;
         assert!(message.starts_with("payments/rate/limit: "), "{message}");
     }
 }

@@ -4,53 +4,53 @@ use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind};
-use crate::person::Person;
+use crate::failure::{Failure, FailureKind};
 use crate::request::{is_final, is_undoable};
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::user::KubernetesUser;
 
 /// The request called `name`; without a name the only one whose undo window is open.
-pub(crate) async fn undoable(connection: &Connection, name: Option<&str>) -> Result<PublishRequest, Failure> {
+pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
-        return connection.request(name).await;
+        return connection.get_request(name).await;
     }
     let mut requests = connection.list::<PublishRequest>().await?;
     requests.retain(is_undoable);
     let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` requests the earlier values");
-    only(connection, requests, "can be undone", &advice)
+    exactly_one(connection, requests, "can be undone", &advice)
 }
 
 /// The request called `name`; without a name the only open one that `is_meant`. `what` says that of a request.
-pub(crate) async fn request(
+pub(crate) async fn open_request(
     connection: &Connection,
     name: Option<&str>,
-    (what, is_meant): (&str, impl Fn(&PublishRequest, &Person) -> bool),
+    (description, predicate): (&str, impl Fn(&PublishRequest, &KubernetesUser) -> bool),
 ) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
-        return connection.request(name).await;
+        return connection.get_request(name).await;
     }
-    let person = Person::of(connection).await?;
+    let user = KubernetesUser::current(connection).await?;
     let mut requests = connection.list::<PublishRequest>().await?;
-    requests.retain(|request| !is_final(request) && is_meant(request, &person));
+    requests.retain(|request| !is_final(request) && predicate(request, &user));
     let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
-    only(connection, requests, what, &advice)
+    exactly_one(connection, requests, description, &advice)
 }
 
-fn only(
+fn exactly_one(
     connection: &Connection,
     mut requests: Vec<PublishRequest>,
-    what: &str,
+    description: &str,
     advice: &str,
 ) -> Result<PublishRequest, Failure> {
     let names: Vec<_> = requests.iter().map(PublishRequest::name_any).collect();
     match (requests.pop(), names.as_slice()) {
         (Some(only), [_]) => Ok(only),
-        (Some(_), names) => Err(Kind::Usage.because(format!(
-            "more than one request {what}: name one of them\n  {}",
+        (Some(_), names) => Err(FailureKind::Usage.with_message(format!(
+            "more than one request {description}: name one of them\n  {}",
             names.join("\n  ")
         ))),
-        (None, _) => Err(Kind::NotFound.because(format!(
-            "no request {what} in namespace {}.\n{advice}; -n chooses another namespace",
+        (None, _) => Err(FailureKind::NotFound.with_message(format!(
+            "no request {description} in namespace {}.\n{advice}; -n chooses another namespace",
             connection.namespace
         ))),
     }

@@ -7,46 +7,50 @@ use kube::Api;
 use kube::api::PostParams;
 
 use crate::connection::Connection;
-use crate::failure::{Failure, Kind, kubernetes};
+use crate::failure::{Failure, FailureKind, kube_failure};
 
 /// An authenticated user.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Person {
+pub(crate) struct KubernetesUser {
     /// User name.
     pub(crate) name: String,
     /// Groups.
     pub(crate) groups: Vec<String>,
 }
 
-impl Person {
+impl KubernetesUser {
     /// Asks the API server: only it knows what a credential stands for.
-    pub(crate) async fn of(connection: &Connection) -> Result<Self, Failure> {
+    pub(crate) async fn current(connection: &Connection) -> Result<Self, Failure> {
         let api = Api::<SelfSubjectReview>::all(connection.client.clone());
-        let asked = api.create(&PostParams::default(), &SelfSubjectReview::default()).await;
-        let review = asked.map_err(|error| kubernetes("look up your Kubernetes user", &error))?;
+        let response = api.create(&PostParams::default(), &SelfSubjectReview::default()).await;
+        let review = response.map_err(|error| kube_failure("look up your Kubernetes user", &error))?;
         let user = review.status.and_then(|status| status.user_info).unwrap_or_default();
         let name = user.username.filter(|name| !name.is_empty());
         Ok(Self {
-            name: name.ok_or_else(|| Kind::Fault.because("the API server did not return your username"))?,
+            name: name
+                .ok_or_else(|| FailureKind::Runtime.with_message("the API server did not return your username"))?,
             groups: user.groups.unwrap_or_default(),
         })
     }
 
     /// Whether one of these role subjects, such as `group:team-a`, is this person or has them in it.
     pub(crate) fn is_among(&self, subjects: &[String]) -> bool {
-        let names = [Principal::from_kubernetes_username(&self.name), person(&self.name)];
+        let names = [
+            Principal::from_kubernetes_username(&self.name),
+            canonical_principal(&self.name),
+        ];
         let groups = self.groups.iter().map(|group| Principal::group(group));
         groups.chain(names).any(|own| subjects.contains(&own.to_string()))
     }
 
     /// Whether `username` is this person, perhaps in another AWS role.
-    pub(crate) fn is(&self, username: &str) -> bool {
-        person(username) == person(&self.name)
+    pub(crate) fn is_same_user(&self, username: &str) -> bool {
+        canonical_principal(username) == canonical_principal(&self.name)
     }
 }
 
 /// Assumes that AWS roles are trusted: this only selects what is listed, and the cluster decides what counts.
-fn person(username: &str) -> Principal {
+fn canonical_principal(username: &str) -> Principal {
     aws_session_user(username).unwrap_or_else(|| Principal::from_kubernetes_username(username))
 }
 
@@ -55,14 +59,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_aws_session_is_its_user_in_every_role() {
+    fn aws_session_matches_user_across_roles() {
         let session = |role: &str, name: &str| format!("arn:aws:sts::1:assumed-role/AWSReservedSSO_{role}/{name}");
-        let ada = Person {
+        let ada = KubernetesUser {
             name: session("Dev", "ada-example.com"),
             groups: Vec::new(),
         };
         assert!(ada.is_among(&["user:ada-example.com".to_owned()]));
-        assert!(ada.is(&session("Admin", "ada-example.com")));
-        assert!(!ada.is(&session("Dev", "bob-example.com")));
+        assert!(ada.is_same_user(&session("Admin", "ada-example.com")));
+        assert!(!ada.is_same_user(&session("Dev", "bob-example.com")));
     }
 }
