@@ -79,7 +79,7 @@ rollouts: prepare build ## Test rollouts, metric checks and automatic undo on re
 .PHONY: proofs
 proofs: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
 	@$(STEP) "workflows, judged by their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
-	e2e/scripts/release test --workspace --locked --release --test audit -- however_many_workflows --nocapture
+	e2e/scripts/release test --workspace --locked --release --test audit -- random_workflows_never_break_audit_rules --nocapture
 	@$(STEP) "every order of commands" env CONFMAN_MODEL_DEPTH=6 \
 	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
 

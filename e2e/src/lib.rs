@@ -1,5 +1,8 @@
 //! Black-box tests of Confman: the demo's story, chaos runs and load generators, on one harness.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod chaos;
 pub mod harness;
 pub mod load;

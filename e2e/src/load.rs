@@ -8,12 +8,12 @@ mod clients;
 pub mod compare;
 pub mod drive;
 pub mod etcd;
-pub mod ground;
 pub mod growth;
 pub mod http;
 pub mod http2;
 pub mod large_state;
 pub mod memory;
+pub mod namespaces;
 pub mod pages;
 pub mod plot;
 pub mod pods;
@@ -25,13 +25,14 @@ pub mod watches;
 use anyhow::Context as _;
 
 use self::http::Operation;
-use crate::harness::kubernetes::cache_folder;
+pub use crate::compat::load::*;
+use crate::harness::kubernetes::cache_dir;
 #[doc(hidden)]
 pub use crate::harness::people;
 
 /// What a client does over and over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Work {
+pub struct Workload {
     /// To each key.
     pub operation: Operation,
     /// Number of keys.
@@ -41,8 +42,8 @@ pub struct Work {
 }
 
 /// On the disk of the home folder: the temporary folder is memory on some systems, and an fsync there costs nothing.
-pub fn scratch_folder() -> anyhow::Result<tempfile::TempDir> {
-    let parent = cache_folder()?.join("bench");
+pub fn scratch_dir() -> anyhow::Result<tempfile::TempDir> {
+    let parent = cache_dir()?.join("bench");
     std::fs::create_dir_all(&parent).context("create the folder for the data")?;
     tempfile::tempdir_in(parent).context("create a folder for the data")
 }
@@ -67,13 +68,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_key_is_visited_before_one_repeats() {
+    fn keys_do_not_repeat_until_all_visited() {
         let keys: BTreeSet<_> = (0..1_000).map(|sequence| key(sequence, 1_000)).collect();
         assert_eq!(keys.len(), 1_000);
     }
 
     #[test]
-    fn values_have_the_size_asked_for_and_differ() {
+    fn values_have_requested_size_and_differ() {
         assert_eq!(value(7, 20), "00000000000000000007");
         assert_eq!(value(7, 1 << 20).len(), 1 << 20);
         assert_ne!(value(7, 256), value(8, 256));

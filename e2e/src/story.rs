@@ -1,6 +1,5 @@
 //! The story that the demo shows and the e2e test asserts: one change, from a person's request to a pod's read.
 
-mod away;
 mod config_set;
 mod day_two;
 mod failover;
@@ -8,6 +7,7 @@ mod govern;
 mod install;
 mod lifecycle;
 mod measure;
+mod outage;
 mod people;
 mod plugin;
 mod publish;
@@ -23,23 +23,24 @@ mod teams;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::harness::console::{Console, Look};
+use crate::harness::console::{Console, PollResult};
 use crate::harness::images::{self, Replacement};
-use crate::harness::kubectl::{Kubectl, is_true};
+use crate::harness::kubectl::{Kubectl, check_condition};
 use crate::harness::kubernetes::Kubernetes;
 use crate::harness::release::Release;
 use anyhow::Context as _;
 use serde_json::Value;
 
-pub use crate::harness::kubernetes::{INSTALL, NAMESPACE, SYSTEM};
-pub use day_two::change_while_it_is_read;
-pub use govern::loosen;
-pub use lifecycle::LIFECYCLE;
+pub use crate::compat::story::*;
+pub use crate::harness::kubernetes::{INSTALL_MANIFEST, NAMESPACE, SYSTEM_NAMESPACE};
+pub use day_two::reconfigure_during_reads;
+pub use govern::loosen_governance;
+pub use lifecycle::LIFECYCLE_STEPS;
 pub use measure::{measure_approval_to_read, median};
-pub use readme::quick_start;
+pub use readme::run_quick_start;
 pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
-pub use rollout_variants::ROLLOUTS;
+pub use rollout_variants::OPERATOR_KILL_STEPS;
 
 /// What the story declares, and whoever tries Confman.
 const SAMPLES: &str = "manifests/samples/";
@@ -52,9 +53,9 @@ pub const PATH: &str = "/teams/payments";
 /// The key that is changed.
 pub const KEY: &str = "api-version";
 /// The same as people call it.
-pub const PLACE: &str = "payments/api-version";
+pub const QUALIFIED_KEY: &str = "payments/api-version";
 /// Secret with the API key of the pod that reads.
-pub const READER_KEY: &str = "reader-api-key";
+pub const READER_KEY_SECRET: &str = "reader-api-key";
 /// The person who asks.
 pub const REQUESTER: &str = "ada";
 /// The person who approves.
@@ -66,12 +67,12 @@ pub struct Step {
     pub title: &'static str,
     /// Why one should care, in a sentence.
     pub why: &'static str,
-    run: fn(&mut Stage<'_>) -> anyhow::Result<String>,
-    look_at: &'static [&'static str],
+    run: fn(&mut DemoContext<'_>) -> anyhow::Result<String>,
+    diagnostics: &'static [&'static str],
 }
 
 /// What the steps share.
-pub struct Stage<'a> {
+pub struct DemoContext<'a> {
     /// Where it is shown.
     pub console: &'a Console,
     /// Where it plays.
@@ -89,15 +90,15 @@ pub struct Stage<'a> {
     /// The release that runs instead of this build, and the directory with its binaries.
     released: Option<(Release, PathBuf)>,
     /// Where such manifests are written, and stay for as long as this Kubernetes does.
-    folder: PathBuf,
+    dir: PathBuf,
     /// Part of the name of each request that is made by hand, so that the story can be played again on the same Kubernetes.
-    run: String,
+    run_id: String,
 }
 
-impl<'a> Stage<'a> {
+impl<'a> DemoContext<'a> {
     fn new(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<Self> {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).context("read the clock")?;
-        let mut kubectl = shell::lay(kubernetes)?;
+        let mut kubectl = shell::set_up(kubernetes)?;
         let colours = if console.has_colour() {
             "CLICOLOR_FORCE"
         } else {
@@ -113,8 +114,8 @@ impl<'a> Stage<'a> {
             open: String::new(),
             replacements: Vec::new(),
             released: None,
-            folder: kubernetes.folder()?,
-            run: format!("{:x}", since_epoch.as_secs()),
+            dir: kubernetes.dir()?,
+            run_id: format!("{:x}", since_epoch.as_secs()),
         })
     }
 
@@ -129,7 +130,7 @@ impl<'a> Stage<'a> {
     }
 
     /// Remembers what went live; numbers of versions have no gaps.
-    fn publish(&mut self, value: &str, version: u64) -> anyhow::Result<()> {
+    fn record_published(&mut self, value: &str, version: u64) -> anyhow::Result<()> {
         if let Some((_, before)) = self.published.last() {
             anyhow::ensure!(version == before + 1, "published as version {version} after {before}");
         }
@@ -138,7 +139,7 @@ impl<'a> Stage<'a> {
     }
 
     /// Runs `kubectl` as the admin, and shows the command and its output.
-    fn admin(&self, arguments: &[&str]) -> anyhow::Result<String> {
+    fn run_as_admin(&self, arguments: &[&str]) -> anyhow::Result<String> {
         self.kubectl.run(self.console, None, arguments)
     }
 
@@ -147,27 +148,27 @@ impl<'a> Stage<'a> {
         &self,
         kind: &str,
         name: &str,
-        look: impl Fn(&Value) -> anyhow::Result<Look<T>>,
+        check: impl Fn(&Value) -> anyhow::Result<PollResult<T>>,
     ) -> anyhow::Result<T> {
         let object = (NAMESPACE, kind, name);
-        self.kubectl.wait_for(self.console, object, PATIENCE, look)
+        self.kubectl.wait_for(self.console, object, STEP_TIMEOUT, check)
     }
 
     /// Waits until `condition` of such an object is true, and returns the object.
     fn await_condition(&self, kind: &str, name: &str, condition: &str) -> anyhow::Result<Value> {
         self.wait_for(kind, name, |object| {
-            Ok(is_true(object, condition).map(|()| object.clone()))
+            Ok(check_condition(object, condition).map(|()| object.clone()))
         })
     }
 
     /// Name of one of this run's requests that are made by hand.
     fn request_name(&self, suffix: &str) -> String {
-        format!("{KEY}-{suffix}-{}", self.run)
+        format!("{KEY}-{suffix}-{}", self.run_id)
     }
 
     /// A copy of the manifest at `path` that fits this Kubernetes.
-    fn manifest(&self, path: &str) -> anyhow::Result<String> {
-        images::copy(path, &self.folder, &self.replacements)
+    fn prepare_manifest(&self, path: &str) -> anyhow::Result<String> {
+        images::copy_manifest(path, &self.dir, &self.replacements)
     }
 }
 
@@ -183,139 +184,143 @@ const ROLLOUT_STATUS: &str = "kubectl -n confman-demo get confignamespace checko
 const REQUESTS: &str = "kubectl -n confman-demo get publishrequests -o yaml";
 
 /// The story, in order. The Kubernetes itself comes up before it.
-pub const STORY: &[Step] = &[
+pub const DEMO_STEPS: &[Step] = &[
     Step {
         title: "Images of the programs are made and loaded",
         why: "Without a Docker daemon: the stripped program and the libraries it links to, nothing else.",
         run: install::load_images,
-        look_at: &[PODS],
+        diagnostics: &[PODS],
     },
     Step {
         title: "Kinds, operator and admission are installed with Helm",
         why: "Two charts: the definitions outlive everything, the rest can be removed and brought back.",
         run: install::install_operator,
-        look_at: &[OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
+        diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
     },
     Step {
         title: "A cluster of three nodes and the namespaces of three teams are declared",
         why: "Who may do what, and how many must approve, stands in manifests.",
-        run: install::declare,
-        look_at: &[CLUSTER_STATUS, NODE_LOGS, OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
+        run: install::apply_samples,
+        diagnostics: &[CLUSTER_STATUS, NODE_LOGS, OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
     },
     Step {
         title: "ada applies a ConfigSet; bob approves, and its keys go live together",
         why: "Values live in a manifest. Each edit of it, a revert included, becomes one reviewed request.",
         run: config_set::publish,
-        look_at: &[CONFIG_SETS, REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
+        diagnostics: &[CONFIG_SETS, REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
     },
     Step {
         title: "ada asks for a change, and cannot approve it herself",
         why: "Four eyes, always: there is no flag and no role that lifts this.",
-        run: people::ask,
-        look_at: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
+        run: people::submit,
+        diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
     },
     Step {
         title: "cleo may ask but not approve; bob may, and it is published",
         why: "Whoever approves has read exactly what goes live. The Raft log counts, publishes, and is the record.",
         run: people::approve,
-        look_at: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
+        diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
     },
     Step {
         title: "The same with nothing but kubectl",
         why: "A request is an object, and its status is an inbox for reviews. The plugin only makes it pleasant.",
-        run: publish::by_hand,
-        look_at: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
+        run: publish::publish_with_kubectl,
+        diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
     },
     Step {
         title: "That was a mistake: back to the version before",
         why: "Every version is kept. Going back is a change like any other, with four eyes on it.",
         run: people::roll_back,
-        look_at: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
+        diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
         title: "Teams inherit what holds for all, and may differ",
         why: "The nearest value wins, and each says where it comes from.",
         run: teams::inherit,
-        look_at: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
+        diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
         title: "A pod reads the value over HTTP, through the Service",
         why: "Readers need no Kubernetes API: an API key from a Secret and any node are enough.",
         run: reading::read_from_pod,
-        look_at: &[NODE_LOGS, PODS, EVENTS],
+        diagnostics: &[NODE_LOGS, PODS, EVENTS],
     },
     Step {
         title: "The leader's pod is deleted; the value is still read",
         why: "The other nodes go on serving what they have applied while they elect a leader.",
         run: failover::delete_leader,
-        look_at: &[CLUSTER_STATUS, NODE_LOGS, READER_LOGS],
+        diagnostics: &[CLUSTER_STATUS, NODE_LOGS, READER_LOGS],
     },
     Step {
         title: "Operator, admission and the API server go away and come back; every read is answered",
         why: "Nodes need none of them to serve. Clusters, requests and the key that signs stamps are found again.",
-        run: away::remove_and_install_again,
-        look_at: &[OPERATOR_LOGS, ADMISSION_LOGS, READER_LOGS, PODS, EVENTS],
+        run: outage::uninstall_and_reinstall,
+        diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, READER_LOGS, PODS, EVENTS],
     },
     Step {
         title: "The next change goes live, and the audit trail tells it all",
         why: "One event for each step, chained by hashes, which are computed anew on this machine.",
         run: people::audit,
-        look_at: &[REQUESTS, CLUSTER_STATUS, OPERATOR_LOGS, NODE_LOGS],
+        diagnostics: &[REQUESTS, CLUSTER_STATUS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
         title: "An approved value crashes the canary, and is undone with nobody acting",
         why: "bob approves the change together with its undo. The main Deployment keeps the old values until the canary has passed.",
-        run: rollout::crash_the_canary,
-        look_at: &[ROLLOUT_STATUS, CONFIG_SETS, OPERATOR_LOGS, PODS],
+        run: rollout::crash_canary,
+        diagnostics: &[ROLLOUT_STATUS, CONFIG_SETS, OPERATOR_LOGS, PODS],
     },
 ];
 
 /// How many steps it takes until a cluster serves.
-const UNTIL_IT_SERVES: usize = 3;
+const SETUP_STEPS: usize = 3;
 
 /// Plays the whole story on a Kubernetes that is up.
 ///
 /// # Errors
 /// At the first step that fails, after saying what to look at.
-pub fn play<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<Stage<'a>> {
-    play_steps(console, kubernetes, STORY)
+pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
+    run_in_new_context(console, kubernetes, DEMO_STEPS)
 }
 
 /// Plays it until a cluster serves, for a test that goes on by itself.
 ///
 /// # Errors
 /// As [`play`].
-pub fn begin<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<Stage<'a>> {
-    play_steps(console, kubernetes, &STORY[..UNTIL_IT_SERVES])
+pub fn run_setup<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
+    run_in_new_context(console, kubernetes, &DEMO_STEPS[..SETUP_STEPS])
 }
 
-/// Plays the whole story on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE`] goes on from there.
+/// Plays the whole story on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE_STEPS`] goes on from there.
 ///
 /// # Errors
 /// As [`play`].
-pub fn play_released<'a>(
+pub fn run_demo_on_release<'a>(
     console: &'a Console,
     kubernetes: &'a Kubernetes,
     binaries: PathBuf,
-) -> anyhow::Result<Stage<'a>> {
-    let mut stage = Stage::new(console, kubernetes)?;
-    stage.use_release(binaries)?;
-    stage.play(STORY)?;
-    Ok(stage)
+) -> anyhow::Result<DemoContext<'a>> {
+    let mut demo = DemoContext::new(console, kubernetes)?;
+    demo.use_release(binaries)?;
+    demo.run_steps(DEMO_STEPS)?;
+    Ok(demo)
 }
 
-fn play_steps<'a>(console: &'a Console, kubernetes: &'a Kubernetes, steps: &[Step]) -> anyhow::Result<Stage<'a>> {
-    let mut stage = Stage::new(console, kubernetes)?;
-    stage.play(steps)?;
-    Ok(stage)
+fn run_in_new_context<'a>(
+    console: &'a Console,
+    kubernetes: &'a Kubernetes,
+    steps: &[Step],
+) -> anyhow::Result<DemoContext<'a>> {
+    let mut demo = DemoContext::new(console, kubernetes)?;
+    demo.run_steps(steps)?;
+    Ok(demo)
 }
 
-impl Stage<'_> {
+impl DemoContext<'_> {
     /// Plays `steps`, each of which finds what those before it have left.
     ///
     /// # Errors
     /// At the first step that fails, after saying what to look at.
-    pub fn play(&mut self, steps: &[Step]) -> anyhow::Result<()> {
+    pub fn run_steps(&mut self, steps: &[Step]) -> anyhow::Result<()> {
         let console = self.console;
         for (index, step) in steps.iter().enumerate() {
             console.step(index + 1, steps.len(), step.title);
@@ -325,7 +330,7 @@ impl Stage<'_> {
                 Ok(result) => console.done(&result, started.elapsed()),
                 Err(error) => {
                     console.failed(&format!("{error:#}"));
-                    self.explain_failure(step);
+                    self.print_diagnostics(step);
                     return Err(error.context(format!("step {} failed: {}", index + 1, step.title)));
                 }
             }
@@ -334,12 +339,12 @@ impl Stage<'_> {
     }
 
     /// Runs the commands that tell most about a failed step, and shows them for the person to go on.
-    fn explain_failure(&self, step: &Step) {
+    fn print_diagnostics(&self, step: &Step) {
         self.console.note("\nWhat to look at:");
-        for command in step.look_at {
+        for command in step.diagnostics {
             self.console.command(command);
             let arguments: Vec<_> = command.split_whitespace().skip(1).collect();
-            match self.kubectl.quiet(&arguments) {
+            match self.kubectl.run_silently(&arguments) {
                 Ok(printed) => self.console.output(&last_lines(&printed, 30)),
                 Err(error) => self.console.output(&format!("{error:#}")),
             }
@@ -353,7 +358,7 @@ fn last_lines(text: &str, count: usize) -> String {
 }
 
 /// Tells how to look around in what the story has left running.
-pub fn epilogue(console: &Console) {
+pub fn print_next_steps(console: &Console) {
     console.title("Everything is still running. Try it yourself:");
     console.note(
         "make demo-shell                                            a shell that knows this Kubernetes; in it:\n\
@@ -371,4 +376,4 @@ pub fn epilogue(console: &Console) {
 }
 
 /// The longest that Kubernetes and Confman may take for one step on two busy cores.
-const PATIENCE: Duration = Duration::from_mins(5);
+const STEP_TIMEOUT: Duration = Duration::from_mins(5);

@@ -31,7 +31,7 @@ pub(super) struct Position {
 
 /// An event, as far as a rule is about it.
 pub(super) struct Event {
-    pub(super) place: Position,
+    pub(super) position: Position,
     /// SHA-256 over the canonical form of everything but `hash`.
     pub(super) computed_hash: String,
     pub(super) action: String,
@@ -71,7 +71,7 @@ pub(super) struct Workflow {
 
 impl Line {
     /// Reads a line; its newline may be there.
-    pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let text = std::str::from_utf8(bytes).map_err(|_| "is no text".to_owned())?;
         let text = text
             .strip_suffix('\n')
@@ -87,7 +87,7 @@ impl Line {
             });
         }
         if let Some(hidden) = line.member("hidden") {
-            return Position::read(hidden).map(Self::Hidden);
+            return Position::from_json(hidden).map(Self::Hidden);
         }
         if let Some(end) = line.member("end") {
             return Ok(Self::End {
@@ -96,12 +96,12 @@ impl Line {
                 hash: end.text("hash")?,
             });
         }
-        Event::read(line).map(|event| Self::Event(Box::new(event)))
+        Event::from_json(line).map(|event| Self::Event(Box::new(event)))
     }
 }
 
 impl Position {
-    fn read(line: &Value) -> Result<Self, String> {
+    fn from_json(line: &Value) -> Result<Self, String> {
         let position = line.member("position").ok_or("has no position")?;
         Ok(Self {
             id: line.text("id")?,
@@ -118,12 +118,12 @@ impl Position {
 impl Event {
     /// Its time; none if that is malformed.
     pub(super) fn time(&self) -> Option<jiff::Timestamp> {
-        self.place.time.as_ref()?.parse().ok()
+        self.position.time.as_ref()?.parse().ok()
     }
 
-    fn read(mut line: Value) -> Result<Self, String> {
-        let place = Position::read(&line)?;
-        if place.time.is_none() {
+    fn from_json(mut line: Value) -> Result<Self, String> {
+        let position = Position::from_json(&line)?;
+        if position.time.is_none() {
             return Err("has no time".to_owned());
         }
         let actor = line.member("actor").ok_or("has no actor")?;
@@ -131,13 +131,13 @@ impl Event {
         let (principal, namespace) = (actor.text("principal")?, resource.text("namespace")?);
         let login = actor.optional_text("login")?;
         let key = resource.optional_text("key")?;
-        let change = line.member("change").map(Change::read).transpose()?;
-        let workflow = line.member("workflow").map(Workflow::read).transpose()?;
+        let change = line.member("change").map(Change::from_json).transpose()?;
+        let workflow = line.member("workflow").map(Workflow::from_json).transpose()?;
         if let Some(members) = line.as_object_mut() {
             members.remove("hash");
         }
         Ok(Self {
-            place,
+            position,
             action: line.text("action")?,
             principal,
             login,
@@ -145,13 +145,13 @@ impl Event {
             key,
             change: change.unwrap_or_default(),
             workflow,
-            computed_hash: hash(&line),
+            computed_hash: canonical_hash(&line),
         })
     }
 }
 
 impl Change {
-    fn read(change: &Value) -> Result<Self, String> {
+    fn from_json(change: &Value) -> Result<Self, String> {
         Ok(Self {
             previous_version: change.optional_number("previousVersion")?,
             new_version: change.optional_number("newVersion")?,
@@ -162,7 +162,7 @@ impl Change {
 }
 
 impl Workflow {
-    fn read(workflow: &Value) -> Result<Self, String> {
+    fn from_json(workflow: &Value) -> Result<Self, String> {
         Ok(Self {
             request_id: workflow.text("requestId")?,
             state: workflow.text("state")?,
@@ -171,16 +171,16 @@ impl Workflow {
             base_version: workflow.optional_number("baseVersion")?,
             to_version: workflow.optional_number("toVersion")?,
             required_approvals: workflow.optional_number("requiredApprovals")?,
-            contributors: workflow.texts("contributors")?,
+            contributors: workflow.text_set("contributors")?,
             set_size: workflow.optional_number("setSize")?,
             set_position: workflow.optional_number("setPosition")?,
-            terms: workflow.member("terms").map(Terms::read).transpose()?,
+            terms: workflow.member("terms").map(Terms::from_json).transpose()?,
         })
     }
 }
 
 /// `sha256:HEX` of the canonical form.
-pub(super) fn hash(json: &Value) -> String {
+pub(super) fn canonical_hash(json: &Value) -> String {
     let canonical = serde_json_canonicalizer::to_vec(json).expect("a value without floats is serialisable");
     format!("sha256:{}", hex::encode(Sha256::digest(canonical)))
 }

@@ -14,7 +14,7 @@ const MAX_INTEGER: u64 = (1 << 53) - 1;
 /// Parses one value that is the whole text.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     let mut parser = serde_json::Deserializer::from_str(text);
-    let parsed = Strict { depth: 0 }.deserialize(&mut parser);
+    let parsed = StrictVisitor { depth: 0 }.deserialize(&mut parser);
     parsed
         .and_then(|value| parser.end().map(|()| value))
         .map_err(|error| format!("is not valid: {error}"))
@@ -22,11 +22,11 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
 
 /// Builds a [`Value`]. Negative and fractional numbers are refused by the defaults of [`Visitor`].
 #[derive(Clone, Copy)]
-struct Strict {
+struct StrictVisitor {
     depth: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for Strict {
+impl<'de> DeserializeSeed<'de> for StrictVisitor {
     type Value = Value;
 
     fn deserialize<D: de::Deserializer<'de>>(self, parser: D) -> Result<Value, D::Error> {
@@ -37,7 +37,7 @@ impl<'de> DeserializeSeed<'de> for Strict {
     }
 }
 
-impl<'de> Visitor<'de> for Strict {
+impl<'de> Visitor<'de> for StrictVisitor {
     type Value = Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -105,7 +105,7 @@ pub(super) trait Members {
         self.optional_number(name)?.ok_or_else(|| format!("has no {name}"))
     }
 
-    fn texts(&self, name: &str) -> Result<BTreeSet<String>, String> {
+    fn text_set(&self, name: &str) -> Result<BTreeSet<String>, String> {
         let texts = self.member(name).map(serde::Deserialize::deserialize).transpose();
         texts
             .map(Option::unwrap_or_default)
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn ambiguous_or_malformed_json_is_refused() {
+    fn ambiguous_or_malformed_json_is_rejected() {
         let duplicates = [
             r#"{"a":1,"a":1}"#,
             r#"{"a":1,"\u0061":2}"#,
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn valid_json_is_read_as_serde_json_reads_it() {
+    fn valid_json_parses_like_serde_json() {
         let object = r#" {"a": [0, 9007199254740991, true, null], "b": {"a": "\ud83e\udd80\/\n"}} "#;
         for text in [object, &nested(MAX_DEPTH)] {
             assert_eq!(parse(text), Ok(serde_json::from_str(text).expect("JSON")));

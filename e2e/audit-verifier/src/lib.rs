@@ -15,9 +15,9 @@ use self::event::{Line, Position};
 use self::rules::Rules;
 
 /// Longest line in bytes.
-const LINE_BYTES: usize = 1 << 20;
+const MAX_LINE_BYTES: usize = 1 << 20;
 /// Most objections that are kept; the rest is counted.
-const OBJECTIONS: usize = 100;
+const MAX_OBJECTIONS: usize = 100;
 
 /// A head that was noted earlier and kept elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,110 +65,110 @@ pub struct Report {
 /// # Errors
 /// Only if `input` cannot be read; what is wrong with the export is in the report.
 pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Report> {
-    let mut walk = Walk::default();
+    let mut verifier = Verifier::default();
     let mut line = Vec::new();
     loop {
         line.clear();
         input
             .by_ref()
-            .take(LINE_BYTES as u64 + 1)
+            .take(MAX_LINE_BYTES as u64 + 1)
             .read_until(b'\n', &mut line)?;
         if line.is_empty() {
             break;
         }
-        walk.line += 1;
-        if line.len() > LINE_BYTES {
-            walk.object("is too long");
+        verifier.line_number += 1;
+        if line.len() > MAX_LINE_BYTES {
+            verifier.add_objection("is too long");
             break;
         }
-        walk.take(&line, anchor);
+        verifier.check_line(&line, anchor);
     }
-    Ok(walk.finish(anchor))
+    Ok(verifier.finish(anchor))
 }
 
 #[derive(Default)]
-struct Walk {
-    line: u64,
+struct Verifier {
+    line_number: u64,
     chain: Chain,
     rules: Rules,
-    is_over: bool,
+    has_seen_end: bool,
     report: Report,
 }
 
-impl Walk {
-    fn object(&mut self, what: impl Into<String>) {
-        if self.report.objections.len() == OBJECTIONS {
+impl Verifier {
+    fn add_objection(&mut self, what: impl Into<String>) {
+        if self.report.objections.len() == MAX_OBJECTIONS {
             self.report.more_objections += 1;
             return;
         }
-        let (line, what) = (self.line, what.into());
+        let (line, what) = (self.line_number, what.into());
         self.report.objections.push(Objection { line, what });
     }
 
-    fn take(&mut self, bytes: &[u8], anchor: Option<&Anchor>) {
-        if self.is_over {
-            self.object("comes behind the end");
+    fn check_line(&mut self, bytes: &[u8], anchor: Option<&Anchor>) {
+        if self.has_seen_end {
+            self.add_objection("comes behind the end");
             return;
         }
-        match Line::read(bytes) {
-            Err(what) => self.object(what),
+        match Line::parse(bytes) {
+            Err(what) => self.add_objection(what),
             Ok(Line::Begin { cluster_id, filtered }) => {
-                if self.line != 1 {
-                    self.object("begins an export in the middle of one");
+                if self.line_number != 1 {
+                    self.add_objection("begins an export in the middle of one");
                 }
-                self.rules.begin(cluster_id, filtered);
+                self.rules.on_begin(cluster_id, filtered);
             }
-            Ok(Line::Hidden(place)) => {
+            Ok(Line::Hidden(position)) => {
                 self.report.hidden += 1;
-                self.rules.hidden();
-                self.link(&place, anchor);
+                self.rules.on_hidden_event();
+                self.check_link(&position, anchor);
             }
             Ok(Line::Event(event)) => {
-                if event.computed_hash != event.place.hash {
-                    self.object(format!("{} was altered: its hash is another", event.place.id));
+                if event.computed_hash != event.position.hash {
+                    self.add_objection(format!("{} was altered: its hash is another", event.position.id));
                 }
-                self.link(&event.place, anchor);
-                for what in self.rules.take(&event) {
-                    self.object(format!("{}: {what}", event.place.id));
+                self.check_link(&event.position, anchor);
+                for what in self.rules.check_event(&event) {
+                    self.add_objection(format!("{}: {what}", event.position.id));
                 }
             }
             Ok(Line::End { count, hidden, hash }) => {
-                self.is_over = true;
+                self.has_seen_end = true;
                 self.report.has_end = true;
-                if let Some(id) = self.rules.unfinished() {
-                    self.object(format!("ends after only a part of change set {id}"));
+                if let Some(id) = self.rules.unfinished_request() {
+                    self.add_objection(format!("ends after only a part of change set {id}"));
                 }
                 if (count, hash.as_str()) != (self.chain.count, self.chain.hash()) {
-                    self.object(format!(
+                    self.add_objection(format!(
                         "says that there are {count} events, the last {hash}: some are missing"
                     ));
                 }
                 if hidden != self.report.hidden {
-                    self.object(format!("says that {hidden} events are hidden"));
+                    self.add_objection(format!("says that {hidden} events are hidden"));
                 }
             }
         }
     }
 
-    fn link(&mut self, place: &Position, anchor: Option<&Anchor>) {
-        for what in self.chain.link(place) {
-            self.object(format!("{}: {what}", place.id));
+    fn check_link(&mut self, position: &Position, anchor: Option<&Anchor>) {
+        for what in self.chain.append(position) {
+            self.add_objection(format!("{}: {what}", position.id));
         }
-        if anchor.is_some_and(|anchor| anchor.count == self.chain.count && anchor.hash != place.hash) {
-            self.object(format!("{} is not the head that was noted", place.id));
+        if anchor.is_some_and(|anchor| anchor.count == self.chain.count && anchor.hash != position.hash) {
+            self.add_objection(format!("{} is not the head that was noted", position.id));
         }
     }
 
     fn finish(mut self, anchor: Option<&Anchor>) -> Report {
-        self.line = 0;
+        self.line_number = 0;
         if anchor.is_some_and(|anchor| anchor.count > self.chain.count) {
-            self.object("the export ends before the head that was noted");
+            self.add_objection("the export ends before the head that was noted");
         }
         self.report.events = self.chain.count;
         self.chain.hash().clone_into(&mut self.report.hash);
-        self.report.judged = self.rules.judged;
+        self.report.judged = self.rules.checked;
         self.report.unreviewed = self.rules.unreviewed;
-        self.report.unjudged = self.rules.unjudged;
+        self.report.unjudged = self.rules.unchecked;
         self.report
     }
 }

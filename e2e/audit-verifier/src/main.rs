@@ -22,7 +22,7 @@ struct Arguments {
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
     let report = verify(open(&arguments.file)?, arguments.head.as_ref())?;
-    print(&report)?;
+    print_report(&report)?;
     Ok(ExitCode::from(u8::from(!report.objections.is_empty())))
 }
 
@@ -34,7 +34,7 @@ fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
     Ok(Box::new(BufReader::new(opened)))
 }
 
-fn print(report: &Report) -> io::Result<()> {
+fn print_report(report: &Report) -> io::Result<()> {
     let mut out = io::stdout().lock();
     for objection in &report.objections {
         writeln!(out, "line {}: {}", objection.line, objection.what)?;

@@ -12,11 +12,11 @@ pub(super) struct Terms {
     pub(super) auto_undo: bool,
     pub(super) publish_at: Option<Timestamp>,
     /// As written, since the digest covers that.
-    written: Value,
+    raw: Value,
 }
 
 impl Terms {
-    pub(super) fn read(terms: &Value) -> Result<Self, String> {
+    pub(super) fn from_json(terms: &Value) -> Result<Self, String> {
         let duration = |text: String| text.parse::<Span>()?.to_duration(SpanRelativeTo::days_are_24_hours());
         let undo_window = terms.optional_text("undoWindow")?.map(duration).transpose();
         let publish_at = terms.optional_text("publishAt")?.map(|text| text.parse()).transpose();
@@ -24,12 +24,12 @@ impl Terms {
             undo_window: undo_window.map_err(|_| "has an undoWindow that is no duration")?,
             auto_undo: terms.member("autoUndo") == Some(&Value::Bool(true)),
             publish_at: publish_at.map_err(|_| "has a publishAt that is no time")?,
-            written: terms.clone(),
+            raw: terms.clone(),
         })
     }
 
     /// What the digest of a request with these terms hashes.
-    pub(super) fn around(&self, content: &str) -> Value {
-        json!({"content": content, "terms": self.written})
+    pub(super) fn digest_input(&self, content: &str) -> Value {
+        json!({"content": content, "terms": self.raw})
     }
 }

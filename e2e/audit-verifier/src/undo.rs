@@ -11,31 +11,31 @@ use super::terms::Terms;
 const OPERATOR: &str = "user:system:confman-courier";
 
 /// A published request with an undo window.
-struct Published {
+struct UndoableRequest {
     terms: Terms,
     digest: String,
     namespace: String,
-    at: Option<Timestamp>,
+    published_at: Option<Timestamp>,
     /// By key, until it is restored: the version that it published, and the digest of the value before.
     keys: BTreeMap<String, (Option<u64>, Option<String>)>,
 }
 
 /// The requests that may be undone.
 #[derive(Default)]
-pub(super) struct Undos {
-    published: BTreeMap<String, Published>,
+pub(super) struct UndoTracker {
+    published: BTreeMap<String, UndoableRequest>,
     /// The request that the last event restored a key of, and its log index.
-    running: Option<(String, u64)>,
+    in_progress: Option<(String, u64)>,
 }
 
-impl Undos {
+impl UndoTracker {
     /// True if `event` is part of an undo.
     pub(super) fn is_undo(event: &Event) -> bool {
         event.action == "config.rolled-back" && event.workflow.is_some()
     }
 
     /// Takes an event that publishes a key.
-    pub(super) fn published(&mut self, event: &Event, workflow: &Workflow) {
+    pub(super) fn on_published(&mut self, event: &Event, workflow: &Workflow) {
         let terms = workflow.terms.as_ref().filter(|terms| terms.undo_window.is_some());
         let (Some(terms), Some(key)) = (terms, &event.key) else {
             return;
@@ -43,11 +43,11 @@ impl Undos {
         let published = self
             .published
             .entry(workflow.request_id.clone())
-            .or_insert_with(|| Published {
+            .or_insert_with(|| UndoableRequest {
                 terms: terms.clone(),
                 digest: workflow.digest.clone(),
                 namespace: event.namespace.clone(),
-                at: event.time(),
+                published_at: event.time(),
                 keys: BTreeMap::new(),
             });
         let change = &event.change;
@@ -57,13 +57,13 @@ impl Undos {
     }
 
     /// Some events are hidden, so an undo may go on unseen.
-    pub(super) fn hidden(&mut self) {
-        self.running = None;
+    pub(super) fn on_hidden_event(&mut self) {
+        self.in_progress = None;
     }
 
     /// The request whose undo the events so far end in the middle of.
-    pub(super) fn unfinished(&self) -> Option<&str> {
-        let (id, _) = self.running.as_ref()?;
+    pub(super) fn unfinished_request(&self) -> Option<&str> {
+        let (id, _) = self.in_progress.as_ref()?;
         self.published
             .get(id)
             .filter(|left| !left.keys.is_empty())
@@ -71,23 +71,23 @@ impl Undos {
     }
 
     /// Takes any event before the other rules do: an undo that it does not continue must be complete.
-    pub(super) fn check_whole(&mut self, event: &Event, wrong: &mut Vec<String>) {
-        let goes_on = Self::is_undo(event)
+    pub(super) fn check_complete(&mut self, event: &Event, violations: &mut Vec<String>) {
+        let continues = Self::is_undo(event)
             && self
-                .running
+                .in_progress
                 .as_ref()
-                .is_some_and(|(_, index)| *index == event.place.index);
-        if !goes_on {
-            wrong.extend(
-                self.unfinished()
+                .is_some_and(|(_, index)| *index == event.position.index);
+        if !continues {
+            violations.extend(
+                self.unfinished_request()
                     .map(|id| format!("follows only a part of the undo of request {id}")),
             );
-            self.running = None;
+            self.in_progress = None;
         }
     }
 
     /// Takes an event that restores a key. False if its publication is not among the events so far.
-    pub(super) fn restored(&mut self, event: &Event, workflow: &Workflow, wrong: &mut Vec<String>) -> bool {
+    pub(super) fn on_restored(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) -> bool {
         let id = &workflow.request_id;
         let Some(published) = self.published.get_mut(id) else {
             return false;
@@ -95,8 +95,8 @@ impl Undos {
         let Some((version, before)) = event.key.as_ref().and_then(|key| published.keys.remove(key)) else {
             return false;
         };
-        self.running = Some((id.clone(), event.place.index));
-        let end = published.at.zip(published.terms.undo_window);
+        self.in_progress = Some((id.clone(), event.position.index));
+        let end = published.published_at.zip(published.terms.undo_window);
         let end = end.and_then(|(at, window)| at.checked_add(window).ok());
         let rules = [
             (
@@ -120,8 +120,8 @@ impl Undos {
                 "by the operator, without autoUndo",
             ),
         ];
-        let broken = rules.into_iter().filter(|(holds, _)| !holds);
-        wrong.extend(broken.map(|(_, how)| format!("undoes request {id} {how}")));
+        let broken = rules.into_iter().filter(|(is_met, _)| !is_met);
+        violations.extend(broken.map(|(_, how)| format!("undoes request {id} {how}")));
         true
     }
 }

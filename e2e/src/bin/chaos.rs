@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::{Parser, ValueEnum as _};
-use confman_e2e::chaos::enclosure;
-use confman_e2e::chaos::fault::Kind;
-use confman_e2e::chaos::mistakes::{hunt, notice};
+use confman_e2e::chaos::fault::FaultKind;
+use confman_e2e::chaos::mutations::{expect_mutation_caught, run_all_mutations};
 use confman_e2e::chaos::run::{Plan, run};
+use confman_e2e::chaos::sandbox;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Needs root. Runs in its own Linux namespaces, which are removed on exit.
@@ -31,7 +31,7 @@ struct Arguments {
     rounds: u32,
     /// Kinds of faults to inject. Default: all.
     #[arg(long, value_delimiter = ',')]
-    kinds: Vec<Kind>,
+    kinds: Vec<FaultKind>,
     /// Inject every other fault during a slow link, a slow disk or clock skew.
     #[arg(long)]
     pairs: bool,
@@ -52,33 +52,33 @@ fn main() -> anyhow::Result<()> {
         .worker_threads(2)
         .enable_all()
         .build()?;
-    if enclosure::is_inside() {
-        return runtime.block_on(until_told_to_stop(arguments));
+    if sandbox::is_inside() {
+        return runtime.block_on(run_until_signal(arguments));
     }
     if arguments.mistakes {
-        let program = std::env::current_exe().context("find this program")?;
-        return runtime.block_on(hunt(&program, arguments.seed.unwrap_or(1)));
+        let binary = std::env::current_exe().context("find this program")?;
+        return runtime.block_on(run_all_mutations(&binary, arguments.seed.unwrap_or(1)));
     }
     // On this thread: what it starts ends with it.
-    let status = runtime.block_on(enclosure::enter())?;
+    let status = runtime.block_on(sandbox::enter())?;
     std::process::exit(status);
 }
 
-async fn until_told_to_stop(arguments: Arguments) -> anyhow::Result<()> {
+async fn run_until_signal(arguments: Arguments) -> anyhow::Result<()> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     tokio::select! {
-        ended = attack(arguments) => ended,
+        result = run_chaos(arguments) => result,
         _ = interrupt.recv() => anyhow::bail!("interrupted"),
         _ = terminate.recv() => anyhow::bail!("terminated"),
     }
 }
 
-async fn attack(arguments: Arguments) -> anyhow::Result<()> {
+async fn run_chaos(arguments: Arguments) -> anyhow::Result<()> {
     let mut seed = [0; 8];
     seed.copy_from_slice(&uuid::Uuid::new_v4().as_bytes()[..8]);
     let seed = arguments.seed.unwrap_or(u64::from_le_bytes(seed) >> 32);
     let kinds = if arguments.kinds.is_empty() {
-        Kind::value_variants().to_vec()
+        FaultKind::value_variants().to_vec()
     } else {
         arguments.kinds
     };
@@ -92,22 +92,22 @@ async fn attack(arguments: Arguments) -> anyhow::Result<()> {
         in_pairs: arguments.pairs,
         mistake: None,
         keeps_logs: arguments.keep_logs,
-        say,
+        say: print_line,
     };
-    say(&format!("seed {seed}, {} nodes", plan.nodes));
+    print_line(&format!("seed {seed}, {} nodes", plan.nodes));
     // On the disk of the home folder: the temporary folder is memory on some systems.
     let home = std::env::var_os("HOME").map(PathBuf::from).context("HOME is not set")?;
-    let folder = home.join(".cache/confman/chaos");
-    if let Some(mistake) = &arguments.mistake {
-        return notice(mistake, plan, &folder).await;
+    let dir = home.join(".cache/confman/chaos");
+    if let Some(mutation) = &arguments.mistake {
+        return expect_mutation_caught(mutation, plan, &dir).await;
     }
-    let report = run(&plan, &folder).await;
+    let report = run(&plan, &dir).await;
     let report = report.with_context(|| format!("the run with seed {seed} did not end"))?;
-    say(&report.to_string());
-    report.verdict().with_context(|| format!("seed {seed}"))
+    print_line(&report.to_string());
+    report.ensure_passed().with_context(|| format!("seed {seed}"))
 }
 
 #[expect(clippy::print_stdout, reason = "what was done and found is what the tool is for")]
-fn say(text: &str) {
+fn print_line(text: &str) {
     println!("{text}");
 }

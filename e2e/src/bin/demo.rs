@@ -26,11 +26,11 @@ fn main() -> anyhow::Result<()> {
         Arguments::Up => {
             console.title("Confman, from one person's request to a pod's read");
             let kubernetes = Kubernetes::up(&console, origin, NAME)?;
-            story::play(&console, &kubernetes)?;
-            story::epilogue(&console);
+            story::run_demo(&console, &kubernetes)?;
+            story::print_next_steps(&console);
             Ok(())
         }
-        Arguments::Shell => story::shell::open(&Kubernetes::known(origin, NAME)?),
-        Arguments::Down => Kubernetes::known(origin, NAME)?.down(&console),
+        Arguments::Shell => story::shell::open(&Kubernetes::new(origin, NAME)?),
+        Arguments::Down => Kubernetes::new(origin, NAME)?.down(&console),
     }
 }

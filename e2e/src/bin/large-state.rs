@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use confman_e2e::load::large_state::measure;
-use confman_e2e::load::scratch_folder;
+use confman_e2e::load::scratch_dir;
 
 /// Starts three nodes on the loopback address, and fails when a goal is missed.
 #[derive(Debug, Parser)]
@@ -18,13 +18,13 @@ struct Arguments {
 #[tokio::main(worker_threads = 2)]
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
-    let folder = scratch_folder()?;
-    let found = measure(arguments.mib << 20, arguments.rate, folder.path(), say).await?;
-    say(&found.to_string());
-    found.verdict()
+    let dir = scratch_dir()?;
+    let measurements = measure(arguments.mib << 20, arguments.rate, dir.path(), print_line).await?;
+    print_line(&measurements.to_string());
+    measurements.check_goals()
 }
 
 #[expect(clippy::print_stdout, reason = "what was measured is what the tool is for")]
-fn say(text: &str) {
+fn print_line(text: &str) {
     println!("{text}");
 }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use confman_e2e::harness::nodes;
-use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target, WRITES};
-use confman_e2e::load::growth::{self, Growth};
-use confman_e2e::load::{bare, change_sets, memory, pages, pods, report, scratch_folder, views, watches};
+use confman_e2e::load::compare::{Findings, LoadOptions, STALE_READS, System, TASKS, Target, WRITES};
+use confman_e2e::load::growth::{self, GrowthOptions};
+use confman_e2e::load::{bare, change_sets, memory, pages, pods, report, scratch_dir, views, watches};
 
 /// Measures on the loopback address only, unless `confman --url` names another.
 #[derive(Debug, Parser)]
@@ -22,15 +22,15 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Confman, etcd and a bare HTTP server, in alternating rounds; what `make bench` runs.
-    Compare(Load),
+    Compare(LoadOptions),
     /// Authenticated stale reads of Confman compared with the bare server, in alternating rounds.
-    Reads(Load),
+    Reads(LoadOptions),
     /// Writes of Confman and etcd, in alternating rounds.
-    Writes(Load),
+    Writes(LoadOptions),
     /// Confman alone: its own nodes, or a running one.
     Confman {
         #[command(flatten)]
-        load: Load,
+        load: LoadOptions,
         /// `host:port` of a running node (plain HTTP). Default: start local nodes.
         #[arg(long, requires = "api_key_file")]
         url: Option<String>,
@@ -39,9 +39,9 @@ enum Command {
         api_key_file: Option<PathBuf>,
     },
     /// etcd alone.
-    Etcd(Load),
+    Etcd(LoadOptions),
     /// Scaling with the number of nodes, value size and number of keys.
-    Growth(Growth),
+    Growth(GrowthOptions),
     /// Idle watches of one node: memory use, and the latency until a write reaches all of them.
     Watches {
         /// Number of watches.
@@ -96,11 +96,11 @@ enum Command {
 #[tokio::main(worker_threads = 2)]
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
-    let folder = scratch_folder()?;
+    let dir = scratch_dir()?;
     let (name, load, tasks, systems) = match arguments.command {
         // This one is ended by a signal, and has nothing to clean up.
         Command::Bare { port, body_bytes } => {
-            drop(folder);
+            drop(dir);
             return bare::serve(port, body_bytes).await;
         }
         Command::Compare(load) => (
@@ -117,54 +117,54 @@ async fn main() -> anyhow::Result<()> {
             api_key_file,
         } => {
             let file = api_key_file.context("--url needs --api-key-file")?;
-            let findings = measure_running(&load, &address, &file).await?;
-            return finish("confman", &load, &findings, arguments.report.as_deref());
+            let findings = measure_running_node(&load, &address, &file).await?;
+            return output_report("confman", &load, &findings, arguments.report.as_deref());
         }
         Command::Confman { load, .. } => ("confman", load, &TASKS[..], &[System::Confman][..]),
         Command::Etcd(load) => ("etcd", load, &TASKS[..], &[System::Etcd][..]),
         Command::Growth(growth) => {
-            let grown = growth::measure(&growth, folder.path(), print).await?;
-            print(&grown.to_markdown());
-            return arguments.report.map_or(Ok(()), |report| grown.write(&report));
+            let growth_report = growth::measure(&growth, dir.path(), print).await?;
+            print(&growth_report.to_markdown());
+            return arguments.report.map_or(Ok(()), |report| growth_report.write(&report));
         }
         Command::Watches { count, writes } => {
-            let options = nodes::Options::new(folder.path(), 1)?;
+            let options = nodes::Options::new(dir.path(), 1)?;
             let measured = watches::measure(&options, usize::from(count), usize::from(writes)).await?;
             print(&measured.to_string());
             return Ok(());
         }
         Command::ChangeSets { nodes } => {
-            let measured = change_sets::measure(folder.path(), usize::from(nodes)).await?;
+            let measured = change_sets::measure(dir.path(), usize::from(nodes)).await?;
             print(&measured.to_string());
             return Ok(());
         }
-        Command::Views => return views::measure(folder.path()).await.map(|table| print(&table)),
+        Command::Views => return views::measure(dir.path()).await.map(|table| print(&table)),
         Command::Pods { count } => {
-            let (count, folder) = (usize::from(count), folder.path());
-            print(&pods::follow(&folder.join("follow"), count).await?);
+            let (count, dir) = (usize::from(count), dir.path());
+            print(&pods::measure_long_polls(&dir.join("follow"), count).await?);
             for nodes in [1, 3] {
-                print(&pods::start(&folder.join(nodes.to_string()), nodes, count).await?);
+                print(&pods::measure_startup(&dir.join(nodes.to_string()), nodes, count).await?);
             }
             return Ok(());
         }
         Command::Memory { nodes, cgroup_mib } => {
-            return memory::measure(folder.path(), usize::from(nodes), cgroup_mib)
+            return memory::measure(dir.path(), usize::from(nodes), cgroup_mib)
                 .await
                 .map(|row| print(&row));
         }
         Command::Pages { keys, limit } => {
-            let options = nodes::Options::new(folder.path(), 1)?;
+            let options = nodes::Options::new(dir.path(), 1)?;
             let measured = pages::measure(&options, keys, usize::from(limit)).await?;
             print(&measured.to_string());
             return Ok(());
         }
     };
     let mut findings = Findings::new(print);
-    findings.measure(&load, tasks, systems, folder.path()).await?;
-    finish(name, &load, &findings, arguments.report.as_deref())
+    findings.measure(&load, tasks, systems, dir.path()).await?;
+    output_report(name, &load, &findings, arguments.report.as_deref())
 }
 
-async fn measure_running(load: &Load, address: &str, api_key_file: &Path) -> anyhow::Result<Findings> {
+async fn measure_running_node(load: &LoadOptions, address: &str, api_key_file: &Path) -> anyhow::Result<Findings> {
     let api_key = std::fs::read_to_string(api_key_file).with_context(|| format!("read {}", api_key_file.display()))?;
     let target = Target {
         http: &[address.trim_start_matches("http://").trim_end_matches('/').to_owned()],
@@ -178,12 +178,12 @@ async fn measure_running(load: &Load, address: &str, api_key_file: &Path) -> any
 }
 
 /// Prints the report, and writes it to `folder` if there is one.
-fn finish(name: &str, load: &Load, findings: &Findings, folder: Option<&Path>) -> anyhow::Result<()> {
-    let found = findings.report();
-    let markdown = format!("{load}\n\n{}", found.to_markdown());
+fn output_report(name: &str, load: &LoadOptions, findings: &Findings, dir: Option<&Path>) -> anyhow::Result<()> {
+    let results = findings.report();
+    let markdown = format!("{load}\n\n{}", results.to_markdown());
     print(&format!("\n{markdown}"));
-    let write = |folder| report::write(folder, name, &markdown, &found.to_json());
-    folder.map_or(Ok(()), write)
+    let write = |dir| report::write(dir, name, &markdown, &results.to_json());
+    dir.map_or(Ok(()), write)
 }
 
 #[expect(clippy::print_stdout, reason = "the table is what the tool is for")]

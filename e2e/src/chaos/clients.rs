@@ -8,23 +8,23 @@ use std::time::Duration;
 use anyhow::Context as _;
 use tokio::task::JoinSet;
 
-use super::call::{self, Answered, Known};
-use super::cluster::{Cluster, Starts};
+use super::cluster::{Cluster, StartCounters};
 use super::history::{Action, Operation, Outcome, Recorder};
 use super::random::Random;
+use super::requests::{self, KnownVersion, RequestResult};
 use crate::harness::http::Connection;
 
 /// Keys that are worked on at the same time.
 const KEYS: usize = 4;
 /// Operations after which other keys are taken: histories of one key stay short enough to be put in order by search.
-const OPERATIONS_OF_KEYS: u64 = 400;
+const OPERATIONS_PER_KEY_SET: u64 = 400;
 /// How long clients wait for an answer: some give up early and send a write again, some have the patience that nodes expect.
-const PATIENCE: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(12)];
+const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(12)];
 /// How often a write is sent again, to one node after the other: longer than it takes until somebody leads.
-const REPEATS: usize = 30;
-const PAUSE_OF_REPEATS: Duration = Duration::from_millis(200);
+const MAX_RETRIES: usize = 30;
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Longest pause between two operations of a client, in milliseconds.
-const PAUSE: u64 = 30;
+const MAX_DELAY_MS: u64 = 30;
 
 /// Clients at work.
 pub struct Clients {
@@ -36,12 +36,12 @@ struct Client {
     number: usize,
     random: Random,
     nodes: Vec<String>,
-    starts: Starts,
+    starts: StartCounters,
     api_key: String,
     recorder: Recorder,
     sequence: Arc<AtomicU64>,
     connections: Vec<Option<Connection>>,
-    known: BTreeMap<String, Known>,
+    known_versions: BTreeMap<String, KnownVersion>,
 }
 
 impl Clients {
@@ -52,16 +52,16 @@ impl Clients {
         for number in 0..count {
             let client = Client {
                 number,
-                random: random.branch(number),
-                nodes: cluster.http(),
+                random: random.fork(number),
+                nodes: cluster.http_addresses(),
                 starts: cluster.starts(),
                 api_key: cluster.api_key().to_owned(),
                 recorder: recorder.clone(),
                 sequence: Arc::clone(&sequence),
-                connections: cluster.all().map(|_| None).collect(),
-                known: BTreeMap::new(),
+                connections: cluster.node_indices().map(|_| None).collect(),
+                known_versions: BTreeMap::new(),
             };
-            tasks.spawn(client.work(Arc::clone(&stop)));
+            tasks.spawn(client.run(Arc::clone(&stop)));
         }
         Self { stop, tasks }
     }
@@ -69,37 +69,37 @@ impl Clients {
     /// Lets every client finish what it is at.
     pub async fn stop(mut self) -> anyhow::Result<()> {
         self.stop.store(true, Ordering::Relaxed);
-        while let Some(ended) = self.tasks.join_next().await {
-            ended.context("a client failed")?;
+        while let Some(result) = self.tasks.join_next().await {
+            result.context("a client failed")?;
         }
         Ok(())
     }
 }
 
 impl Client {
-    async fn work(mut self, stop: Arc<AtomicBool>) {
+    async fn run(mut self, stop: Arc<AtomicBool>) {
         while !stop.load(Ordering::Relaxed) {
             let node = self.random.index(self.nodes.len());
-            let operation = self.operate(node).await;
+            let operation = self.run_operation(node).await;
             // Who is refused at once must not ask a million times.
-            let pause = match operation.outcome {
+            let delay = match operation.outcome {
                 Outcome::Refused(_) | Outcome::Unknown(_) => 50,
                 Outcome::Written { .. } | Outcome::Seen { .. } | Outcome::Mismatch | Outcome::Absent => {
-                    self.random.below(PAUSE)
+                    self.random.below(MAX_DELAY_MS)
                 }
             };
             self.recorder.add(operation);
-            tokio::time::sleep(Duration::from_millis(pause)).await;
+            tokio::time::sleep(Duration::from_millis(delay)).await;
         }
     }
 
     /// What is done next, to which key, and the version that it names.
-    fn choose(&mut self, sequence: u64) -> (Action, String, Option<Known>) {
-        let round = sequence / OPERATIONS_OF_KEYS;
+    fn choose_action(&mut self, sequence: u64) -> (Action, String, Option<KnownVersion>) {
+        let round = sequence / OPERATIONS_PER_KEY_SET;
         let key = format!("key-{round}-{}", self.random.index(KEYS));
-        self.known
+        self.known_versions
             .retain(|known, _| known.starts_with(&format!("key-{round}-")));
-        let known = self.known.get(&key).cloned();
+        let known = self.known_versions.get(&key).cloned();
         let expected = known.as_ref().map(|known| known.version);
         let action = match self.random.below(100) {
             0..30 => Action::Put(format!("value-{sequence}"), None),
@@ -116,37 +116,43 @@ impl Client {
         (action, key, condition)
     }
 
-    async fn operate(&mut self, mut node: usize) -> Operation {
+    async fn run_operation(&mut self, mut node: usize) -> Operation {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
-        let (action, key, condition) = self.choose(sequence);
+        let (action, key, condition) = self.choose_action(sequence);
         // Who is patient sends no key, which shows that the nodes themselves never repeat a write.
-        let may_repeat = action.is_write() && self.number.is_multiple_of(PATIENCE.len());
-        let name = may_repeat.then(|| format!("write-{sequence}"));
-        let request = call::request(&action, &key, condition.as_ref(), name.as_deref(), &self.api_key);
-        let mut life = self.starts[node].load(Ordering::SeqCst);
+        let may_retry = action.is_write() && self.number.is_multiple_of(REQUEST_TIMEOUTS.len());
+        let idempotency_key = may_retry.then(|| format!("write-{sequence}"));
+        let request = requests::format_request(
+            &action,
+            &key,
+            condition.as_ref(),
+            idempotency_key.as_deref(),
+            &self.api_key,
+        );
+        let mut incarnation = self.starts[node].load(Ordering::SeqCst);
         let invoked = self.recorder.now();
-        let mut answered = self.send(node, &request, &action).await;
+        let mut result = self.send(node, &request, &action).await;
         let mut repeats = 0;
-        while may_repeat && matches!(answered.0, Outcome::Unknown(_)) && repeats < REPEATS {
-            tokio::time::sleep(PAUSE_OF_REPEATS).await;
+        while may_retry && matches!(result.0, Outcome::Unknown(_)) && repeats < MAX_RETRIES {
+            tokio::time::sleep(RETRY_DELAY).await;
             repeats += 1;
             node = (node + 1) % self.nodes.len();
-            life = self.starts[node].load(Ordering::SeqCst);
-            answered = call::repeated(answered, self.send(node, &request, &action).await);
+            incarnation = self.starts[node].load(Ordering::SeqCst);
+            result = requests::merge_retry_result(result, self.send(node, &request, &action).await);
         }
-        let (mut outcome, known) = answered;
+        let (mut outcome, known) = result;
         let completed = self.recorder.now();
         // Which life of the node has answered nobody can tell: of a stale read nothing follows.
-        if action == Action::ReadStale && self.starts[node].load(Ordering::SeqCst) != life {
+        if action == Action::ReadStale && self.starts[node].load(Ordering::SeqCst) != incarnation {
             outcome = Outcome::Unknown("the node was started again".to_owned());
         }
         match known {
-            Some(known) => self.known.insert(key.clone(), known),
-            None => self.known.remove(&key),
+            Some(known) => self.known_versions.insert(key.clone(), known),
+            None => self.known_versions.remove(&key),
         };
         Operation {
             client: self.number,
-            node: (node, life),
+            node: (node, incarnation),
             key,
             action,
             invoked,
@@ -156,15 +162,8 @@ impl Client {
         }
     }
 
-    async fn send(&mut self, node: usize, request: &str, action: &Action) -> Answered {
-        let patience = PATIENCE[self.number % PATIENCE.len()];
-        call::call(
-            &mut self.connections[node],
-            &self.nodes[node],
-            request,
-            action,
-            patience,
-        )
-        .await
+    async fn send(&mut self, node: usize, request: &str, action: &Action) -> RequestResult {
+        let timeout = REQUEST_TIMEOUTS[self.number % REQUEST_TIMEOUTS.len()];
+        requests::send(&mut self.connections[node], &self.nodes[node], request, action, timeout).await
     }
 }

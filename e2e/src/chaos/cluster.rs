@@ -9,52 +9,53 @@ use anyhow::Context as _;
 use confman_api::client::OperatorClient;
 use confman_api::internal::{MemberRole, NodeStatus};
 
-use super::network::{Network, address};
+use super::network::{Network, node_ip};
 use super::volume::Volume;
-use crate::harness::nodes::{Addresses, Foundation, bootstrap, is_ready};
-use crate::harness::people::People;
-use crate::harness::processes::{Process, beside_this_program};
+pub use crate::compat::chaos_cluster::*;
+use crate::harness::nodes::{Addresses, ClusterFixture, bootstrap, check_ready};
+use crate::harness::people::TokenIssuer;
+use crate::harness::processes::{Process, workspace_binary};
 
 /// Everything happens within this on a slow, busy machine, or it never does.
-pub const PATIENCE: Duration = Duration::from_mins(1);
+pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 /// Pause between two looks at a condition.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Longest wait for what a node says of itself.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// A snapshot for each so many bytes of log, and few entries behind it: nodes that were away need one.
-const SNAPSHOTS: [(&str, &str); 2] = [
+const SNAPSHOT_ENV: [(&str, &str); 2] = [
     ("CONFMAN_SNAPSHOT_LOG_BYTES", "262144"),
     ("CONFMAN_KEEP_LOG_ENTRIES", "200"),
 ];
 
 /// Only what time of day it is can be off, as after a correction: how much time passes cannot.
-const CLOCK: [(&str, &str); 3] = [
+const FAKETIME_ENV: [(&str, &str); 3] = [
     ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
     ("FAKETIME_CACHE_DURATION", "1"),
     ("NO_FAKE_STAT", "1"),
 ];
 
 /// How often each node was started and ended; odd while it runs.
-pub type Starts = Arc<Vec<AtomicU32>>;
+pub type StartCounters = Arc<Vec<AtomicU32>>;
 
 /// The nodes.
 pub struct Cluster {
-    foundation: Foundation,
-    people: People,
+    fixture: ClusterFixture,
+    token_issuer: TokenIssuer,
     /// The cables between them.
     pub network: Network,
     nodes: Vec<Node>,
-    starts: Starts,
+    starts: StartCounters,
     /// Stands between each node and the clock of the machine.
-    clock: PathBuf,
-    program: PathBuf,
+    faketime_library: PathBuf,
+    binary: PathBuf,
     logs: PathBuf,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 struct Node {
     addresses: Addresses,
-    courier: OperatorClient,
+    client: OperatorClient,
     // Ends before its volume is unmounted.
     process: Option<Process>,
     volume: Volume,
@@ -63,69 +64,71 @@ struct Node {
 impl Cluster {
     /// Starts so many nodes with their files in `folder` and their logs in `logs`, and waits until all are ready. The second
     /// parameter is deprecated and ignored: a mutation is compiled into the node.
-    pub async fn start(count: usize, _: Option<&'static str>, (folder, logs): (&Path, &Path)) -> anyhow::Result<Self> {
-        let foundation = Foundation::lay(folder)?;
-        let network = Network::lay(count)?;
-        let addresses: Vec<_> = (0..count).map(addresses_of).collect();
+    pub async fn start(count: usize, _: Option<&'static str>, (dir, logs): (&Path, &Path)) -> anyhow::Result<Self> {
+        let fixture = ClusterFixture::create(dir)?;
+        let network = Network::create(count)?;
+        let addresses: Vec<_> = (0..count).map(node_addresses).collect();
         let mut nodes = Vec::new();
         for (number, addresses) in addresses.iter().enumerate() {
             nodes.push(Node {
                 addresses: addresses.clone(),
-                courier: foundation.courier(std::slice::from_ref(addresses), STATUS_TIMEOUT)?,
+                client: fixture.operator_client(std::slice::from_ref(addresses), STATUS_TIMEOUT)?,
                 process: None,
-                volume: Volume::make(folder, &format!("node-{number}"))?,
+                volume: Volume::create(dir, &format!("node-{number}"))?,
             });
         }
         let mut cluster = Self {
             network,
             nodes,
             starts: Arc::new((0..count).map(|_| AtomicU32::new(0)).collect()),
-            clock: clock_library()?,
-            program: beside_this_program("confman-node")?,
-            people: People::new(),
+            faketime_library: find_faketime_library()?,
+            binary: workspace_binary("confman-node")?,
+            token_issuer: TokenIssuer::new(),
             logs: logs.to_owned(),
-            folder: folder.to_owned(),
-            foundation,
+            dir: dir.to_owned(),
+            fixture,
         };
-        for node in cluster.all() {
+        for node in cluster.node_indices() {
             cluster.set_clock(node, 0)?;
             cluster.start_node(node)?;
         }
-        let courier = cluster.foundation.courier(&addresses, Duration::from_secs(15))?;
-        let initialise = cluster.foundation.initialise(&addresses, &cluster.people.identity()?)?;
-        bootstrap(&courier, &initialise, || cluster.expect_running()).await?;
+        let client = cluster.fixture.operator_client(&addresses, Duration::from_secs(15))?;
+        let initialise = cluster
+            .fixture
+            .bootstrap_request(&addresses, &cluster.token_issuer.identity()?)?;
+        bootstrap(&client, &initialise, || cluster.expect_running()).await?;
         cluster.wait_ready().await?;
         Ok(cluster)
     }
 
     /// The numbers of the nodes.
-    pub fn all(&self) -> std::ops::Range<usize> {
+    pub fn node_indices(&self) -> std::ops::Range<usize> {
         0..self.nodes.len()
     }
 
     /// An API key that may do everything.
     pub fn api_key(&self) -> &str {
-        &self.foundation.api_key
+        &self.fixture.api_key
     }
 
     /// Who lets people log in.
-    pub fn people(&self) -> &People {
-        &self.people
+    pub fn token_issuer(&self) -> &TokenIssuer {
+        &self.token_issuer
     }
 
     /// `host:port` of each public HTTP port.
-    pub fn http(&self) -> Vec<String> {
+    pub fn http_addresses(&self) -> Vec<String> {
         self.nodes.iter().map(|node| node.addresses.http.clone()).collect()
     }
 
     /// For whoever must tell one life of a node from the next.
-    pub fn starts(&self) -> Starts {
+    pub fn starts(&self) -> StartCounters {
         Arc::clone(&self.starts)
     }
 
     /// Couriers for one node each.
-    pub fn couriers(&self) -> Vec<OperatorClient> {
-        self.nodes.iter().map(|node| node.courier.clone()).collect()
+    pub fn operator_clients(&self) -> Vec<OperatorClient> {
+        self.nodes.iter().map(|node| node.client.clone()).collect()
     }
 
     /// Where logs are written.
@@ -145,33 +148,33 @@ impl Cluster {
 
     /// Starts a node that does not run, with what is on its volume.
     pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
-        let tls = self.folder.join(format!("tls-{node}"));
+        let tls = self.dir.join(format!("tls-{node}"));
         let Node { addresses, volume, .. } = &self.nodes[node];
-        let paths = (volume.data(), tls);
+        let paths = (volume.data_dir(), tls);
         let paths = (paths.0.as_path(), paths.1.as_path());
         let command = self
-            .foundation
-            .node_command(&self.program, paths, (addresses, &address(node)))?;
-        let life = self.starts[node].fetch_add(1, Ordering::SeqCst);
-        let mut command = Network::at(node, &command);
-        command.envs(SNAPSHOTS).envs(CLOCK);
+            .fixture
+            .node_command(&self.binary, paths, (addresses, &node_ip(node)))?;
+        let incarnation = self.starts[node].fetch_add(1, Ordering::SeqCst);
+        let mut command = Network::wrap_command(node, &command);
+        command.envs(SNAPSHOT_ENV).envs(FAKETIME_ENV);
         command
-            .env("LD_PRELOAD", &self.clock)
+            .env("LD_PRELOAD", &self.faketime_library)
             .env("FAKETIME_TIMESTAMP_FILE", self.clock_file(node));
-        let name = format!("node-{node}.{}", life / 2);
+        let name = format!("node-{node}.{}", incarnation / 2);
         self.nodes[node].process = Some(Process::start(&name, &mut command, &self.logs)?);
         Ok(())
     }
 
     /// From now on the clock of `node` is so many seconds off; it notices within a second.
     pub fn set_clock(&self, node: usize, seconds: i64) -> anyhow::Result<()> {
-        let (file, aside) = (self.clock_file(node), self.folder.join("clock"));
-        std::fs::write(&aside, format!("{seconds:+}\n")).context("write how far a clock is off")?;
-        std::fs::rename(aside, file).context("set a clock")
+        let (file, temp_file) = (self.clock_file(node), self.dir.join("clock"));
+        std::fs::write(&temp_file, format!("{seconds:+}\n")).context("write how far a clock is off")?;
+        std::fs::rename(temp_file, file).context("set a clock")
     }
 
     fn clock_file(&self, node: usize) -> PathBuf {
-        self.folder.join(format!("clock-{node}"))
+        self.dir.join(format!("clock-{node}"))
     }
 
     /// Ends a node with signal 9, if it runs.
@@ -184,10 +187,10 @@ impl Cluster {
 
     /// Tells all nodes to stop and waits until they have, so that they write what they hold in memory.
     pub fn stop(&mut self) -> anyhow::Result<()> {
-        for node in self.all() {
+        for node in self.node_indices() {
             self.process(node)?.signal("TERM")?;
         }
-        for node in self.all() {
+        for node in self.node_indices() {
             self.process(node)?.wait()?;
             self.kill(node);
         }
@@ -202,14 +205,14 @@ impl Cluster {
 
     /// What a node says of itself.
     pub async fn status(&self, node: usize) -> anyhow::Result<NodeStatus> {
-        Ok(self.nodes[node].courier.status().await?)
+        Ok(self.nodes[node].client.status().await?)
     }
 
     /// The node that leads in the highest term, with that term.
     pub async fn leader(&self) -> anyhow::Result<(usize, u64)> {
         eventually("a node leads", async || {
             let mut leaders = Vec::new();
-            for node in self.all().filter(|node| self.nodes[*node].process.is_some()) {
+            for node in self.node_indices().filter(|node| self.nodes[*node].process.is_some()) {
                 if let Ok(status) = self.status(node).await
                     && status.role == MemberRole::Leader
                 {
@@ -224,12 +227,12 @@ impl Cluster {
 
     /// Waits until every node is ready, and can answer as the whole cluster does.
     pub async fn wait_ready(&mut self) -> anyhow::Result<()> {
-        for node in self.all() {
+        for node in self.node_indices() {
             let http = self.nodes[node].addresses.http.clone();
             let process = self.process(node)?;
             eventually(&format!("node {node} is ready"), async || {
                 process.expect_running()?;
-                is_ready(&http).await
+                check_ready(&http).await
             })
             .await?;
         }
@@ -238,9 +241,9 @@ impl Cluster {
 }
 
 /// The library of the Debian package `faketime`, in the folder of this machine's kind.
-fn clock_library() -> anyhow::Result<PathBuf> {
-    let kinds = std::fs::read_dir("/usr/lib").context("list /usr/lib")?;
-    let libraries = kinds.filter_map(|kind| Some(kind.ok()?.path().join("faketime/libfaketimeMT.so.1")));
+fn find_faketime_library() -> anyhow::Result<PathBuf> {
+    let entries = std::fs::read_dir("/usr/lib").context("list /usr/lib")?;
+    let libraries = entries.filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")));
     let mut libraries = libraries.filter(|library| library.exists());
     libraries
         .next()
@@ -248,21 +251,21 @@ fn clock_library() -> anyhow::Result<PathBuf> {
 }
 
 /// Polls until `look` succeeds; fails with what it said last.
-pub async fn eventually<T>(what: &str, mut look: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+pub async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
-        match look().await {
+        match check().await {
             Ok(found) => return Ok(found),
-            Err(last) if Instant::now() > deadline => {
-                return Err(last.context(format!("{what}: not within {} s", PATIENCE.as_secs())));
+            Err(error) if Instant::now() > deadline => {
+                return Err(error.context(format!("{what}: not within {} s", WAIT_TIMEOUT.as_secs())));
             }
-            Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
+            Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }
 
-fn addresses_of(node: usize) -> Addresses {
-    let at = |port: u16| format!("{}:{port}", address(node));
+fn node_addresses(node: usize) -> Addresses {
+    let at = |port: u16| format!("{}:{port}", node_ip(node));
     Addresses {
         http: at(8080),
         internal: at(8444),

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+pub use crate::compat::chaos_fault::*;
 use clap::ValueEnum;
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub enum Kind {
+pub enum FaultKind {
     /// SIGKILL the leader.
     KillLeader,
     /// SIGKILL a follower.
@@ -54,7 +55,7 @@ pub enum Kind {
 
 /// How often a kind was done, and how often it was seen to do something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Count {
+pub struct FaultCount {
     /// Done.
     pub done: usize,
     /// With an effect.
@@ -63,41 +64,41 @@ pub struct Count {
 
 /// The counts of all kinds that were asked for.
 #[derive(Clone, Debug, Default)]
-pub struct Tally(BTreeMap<Kind, Count>);
+pub struct FaultTally(BTreeMap<FaultKind, FaultCount>);
 
-impl Tally {
+impl FaultTally {
     /// Nothing was done yet of these.
-    pub fn of(kinds: &[Kind]) -> Self {
-        Self(kinds.iter().map(|kind| (*kind, Count::default())).collect())
+    pub fn new(kinds: &[FaultKind]) -> Self {
+        Self(kinds.iter().map(|kind| (*kind, FaultCount::default())).collect())
     }
 
     /// Counts one.
-    pub fn count(&mut self, kind: Kind, is_effective: bool) {
+    pub fn record(&mut self, kind: FaultKind, is_effective: bool) {
         let count = self.0.entry(kind).or_default();
         count.done += 1;
         count.effective += usize::from(is_effective);
     }
 
     /// The kinds that were asked for.
-    pub fn kinds(&self) -> impl Iterator<Item = Kind> {
+    pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.0.keys().copied()
     }
 
     /// Faults that were done.
-    pub fn done(&self) -> usize {
+    pub fn total_injections(&self) -> usize {
         self.0.values().map(|count| count.done).sum()
     }
 
     /// Kinds that never had an effect: the run says nothing about them.
-    pub fn vain(&self) -> Vec<Kind> {
-        let vain = self.0.iter().filter(|(_, count)| count.effective == 0);
-        vain.map(|(kind, _)| *kind).collect()
+    pub fn ineffective_kinds(&self) -> Vec<FaultKind> {
+        let ineffective = self.0.iter().filter(|(_, count)| count.effective == 0);
+        ineffective.map(|(kind, _)| *kind).collect()
     }
 }
 
-impl fmt::Display for Tally {
+impl fmt::Display for FaultTally {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (kind, Count { done, effective }) in &self.0 {
+        for (kind, FaultCount { done, effective }) in &self.0 {
             writeln!(
                 formatter,
                 "  {:<18} {done:>4} done, {effective:>4} with effect",
@@ -113,12 +114,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_without_an_effect_is_told() {
-        let mut tally = Tally::of(&[Kind::Bridge, Kind::KillAll, Kind::SlowSync]);
-        tally.count(Kind::KillAll, true);
-        tally.count(Kind::KillAll, false);
-        tally.count(Kind::Bridge, false);
-        assert_eq!(tally.vain(), [Kind::Bridge, Kind::SlowSync]);
-        assert_eq!(tally.done(), 3);
+    fn tally_reports_kinds_without_effect() {
+        let mut tally = FaultTally::new(&[FaultKind::Bridge, FaultKind::KillAll, FaultKind::SlowSync]);
+        tally.record(FaultKind::KillAll, true);
+        tally.record(FaultKind::KillAll, false);
+        tally.record(FaultKind::Bridge, false);
+        assert_eq!(tally.ineffective_kinds(), [FaultKind::Bridge, FaultKind::SlowSync]);
+        assert_eq!(tally.total_injections(), 3);
     }
 }

@@ -1,5 +1,6 @@
 //! What clients asked for and what they were told, with the times of both.
 
+pub use crate::compat::chaos_history::*;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,7 +21,7 @@ pub enum Action {
 
 /// A version that is live, and its value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Live {
+pub struct LiveVersion {
     /// 1, 2, 3 … per key.
     pub version: u64,
     /// What was written.
@@ -40,7 +41,7 @@ pub enum Outcome {
     /// This was live as of this log index; none of a key that is not there.
     Seen {
         /// What was live.
-        live: Option<Live>,
+        live: Option<LiveVersion>,
         /// `Confman-Index` of the answer.
         index: u64,
     },
@@ -97,7 +98,7 @@ impl Operation {
     }
 
     /// How long it took to be answered.
-    pub fn took(&self) -> Duration {
+    pub fn latency(&self) -> Duration {
         self.completed.saturating_sub(self.invoked)
     }
 
@@ -107,7 +108,7 @@ impl Operation {
     }
 
     /// True if it was in flight, or answered, in this span of time.
-    pub fn touches(&self, (from, to): (Duration, Duration)) -> bool {
+    pub fn overlaps(&self, (from, to): (Duration, Duration)) -> bool {
         self.invoked <= to && self.completed >= from
     }
 }
@@ -132,7 +133,7 @@ impl fmt::Display for Operation {
 /// Takes down operations; its clones write the same history.
 #[derive(Clone, Debug)]
 pub struct Recorder {
-    began: Instant,
+    started: Instant,
     operations: Arc<Mutex<Vec<Operation>>>,
 }
 
@@ -140,14 +141,14 @@ impl Recorder {
     /// A history that begins now.
     pub fn start() -> Self {
         Self {
-            began: Instant::now(),
+            started: Instant::now(),
             operations: Arc::default(),
         }
     }
 
     /// Time since the history began.
     pub fn now(&self) -> Duration {
-        self.began.elapsed()
+        self.started.elapsed()
     }
 
     /// Adds an operation.
@@ -161,8 +162,12 @@ impl Recorder {
     }
 
     /// How many of the operations so far `hold`.
-    pub fn count(&self, holds: impl Fn(&Operation) -> bool) -> usize {
-        self.lock().iter().rev().filter(|operation| holds(operation)).count()
+    pub fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
+        self.lock()
+            .iter()
+            .rev()
+            .filter(|operation| predicate(operation))
+            .count()
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Operation>> {
@@ -171,13 +176,13 @@ impl Recorder {
 }
 
 /// The operations of each key, in the order in which they were sent.
-pub fn by_key(operations: &[Operation]) -> BTreeMap<&str, Vec<&Operation>> {
+pub fn group_by_key(operations: &[Operation]) -> BTreeMap<&str, Vec<&Operation>> {
     let mut keys: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations {
         keys.entry(&operation.key).or_default().push(operation);
     }
-    for of_key in keys.values_mut() {
-        of_key.sort_by_key(|operation| operation.invoked);
+    for key_operations in keys.values_mut() {
+        key_operations.sort_by_key(|operation| operation.invoked);
     }
     keys
 }

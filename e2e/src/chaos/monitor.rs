@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use super::cluster::Cluster;
 
 /// How often a node is asked.
-const INTERVAL: Duration = Duration::from_millis(150);
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Asks until it is dropped.
 pub struct Monitor {
@@ -27,8 +27,8 @@ impl Monitor {
     pub fn start(cluster: &Cluster) -> Self {
         let terms: Arc<Mutex<BTreeSet<u64>>> = Arc::default();
         let mut tasks = JoinSet::new();
-        for courier in cluster.couriers() {
-            tasks.spawn(ask(courier, Arc::clone(&terms)));
+        for client in cluster.operator_clients() {
+            tasks.spawn(poll_leader_terms(client, Arc::clone(&terms)));
         }
         Self { terms, _tasks: tasks }
     }
@@ -45,14 +45,14 @@ impl Monitor {
     }
 }
 
-async fn ask(courier: OperatorClient, terms: Arc<Mutex<BTreeSet<u64>>>) {
+async fn poll_leader_terms(client: OperatorClient, terms: Arc<Mutex<BTreeSet<u64>>>) {
     loop {
-        if let Ok(status) = courier.status().await
+        if let Ok(status) = client.status().await
             && status.role == MemberRole::Leader
         {
             let mut terms = terms.lock().unwrap_or_else(PoisonError::into_inner);
             terms.insert(status.term);
         }
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -5,16 +5,17 @@ mod reads;
 mod writes;
 
 #[cfg(test)]
-mod stories;
+mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::history::{Operation, by_key};
+use super::history::{Operation, group_by_key};
+pub use crate::compat::chaos_oracle::*;
 
 /// A promise that was broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Broken {
+pub enum ViolationKind {
     /// A write that was acknowledged is not there (I1).
     LostWrite,
     /// The versions of a key are not 1, 2, 3 … in the order of the log (I5).
@@ -57,14 +58,14 @@ pub enum Broken {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     /// Which promise.
-    pub broken: Broken,
+    pub broken: ViolationKind,
     /// The evidence.
     pub evidence: String,
 }
 
 impl Violation {
     /// Says that `broken` is shown by `evidence`.
-    pub fn new(broken: Broken, evidence: impl Into<String>) -> Self {
+    pub fn new(broken: ViolationKind, evidence: impl Into<String>) -> Self {
         let evidence = evidence.into();
         Self { broken, evidence }
     }
@@ -78,7 +79,7 @@ impl fmt::Display for Violation {
 
 /// A version that the cluster has in the end.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Change {
+pub struct StoredVersion {
     /// 1, 2, 3 … per key.
     pub version: u64,
     /// Log index of it.
@@ -88,11 +89,11 @@ pub struct Change {
 }
 
 /// What the cluster has in the end: the versions of each key, oldest first.
-pub type Record = BTreeMap<String, Vec<Change>>;
+pub type FinalState = BTreeMap<String, Vec<StoredVersion>>;
 
 /// What became of judging.
 #[derive(Clone, Debug, Default)]
-pub struct Judgement {
+pub struct CheckResult {
     /// Every broken promise that was found.
     pub violations: Vec<Violation>,
     /// Keys whose history was put in order by search.
@@ -102,27 +103,27 @@ pub struct Judgement {
 }
 
 /// Judges `operations` by what the cluster has in the end.
-pub fn judge(operations: &[Operation], record: &Record) -> Judgement {
-    let mut judgement = Judgement::default();
-    let keys = by_key(operations);
-    let nothing = Vec::new();
-    for (key, of_key) in &keys {
-        let changes = record.get(*key).unwrap_or(&nothing);
-        judgement.violations.extend(writes::check(of_key, changes));
-        judgement.violations.extend(reads::check(of_key, changes));
-        match linearizable::is_linearizable(of_key) {
-            Some(true) => judgement.ordered += 1,
-            Some(false) => judgement.violations.push(Violation::new(
-                Broken::NotLinearizable,
-                format!("no order explains the {} operations of {key}", of_key.len()),
+pub fn check_history(operations: &[Operation], final_state: &FinalState) -> CheckResult {
+    let mut result = CheckResult::default();
+    let keys = group_by_key(operations);
+    let no_changes = Vec::new();
+    for (key, key_operations) in &keys {
+        let changes = final_state.get(*key).unwrap_or(&no_changes);
+        result.violations.extend(writes::check(key_operations, changes));
+        result.violations.extend(reads::check(key_operations, changes));
+        match linearizable::is_linearizable(key_operations) {
+            Some(true) => result.ordered += 1,
+            Some(false) => result.violations.push(Violation::new(
+                ViolationKind::NotLinearizable,
+                format!("no order explains the {} operations of {key}", key_operations.len()),
             )),
-            None => judgement.undecided += 1,
+            None => result.undecided += 1,
         }
     }
-    for key in record.keys().filter(|key| !keys.contains_key(key.as_str())) {
+    for key in final_state.keys().filter(|key| !keys.contains_key(key.as_str())) {
         let evidence = format!("nobody ever wrote {key}");
-        judgement.violations.push(Violation::new(Broken::Phantom, evidence));
+        result.violations.push(Violation::new(ViolationKind::Phantom, evidence));
     }
-    judgement.violations.extend(reads::check_nodes(operations));
-    judgement
+    result.violations.extend(reads::check_index_monotonic(operations));
+    result
 }

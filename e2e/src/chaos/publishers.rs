@@ -10,24 +10,24 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::call;
 use super::cluster::Cluster;
 use super::random::Random;
+use super::requests;
 use crate::harness::http::{Connection, post};
-use crate::harness::people::People;
+use crate::harness::people::TokenIssuer;
 
 /// Where their keys are.
 pub const NAMESPACE: &str = "/governed";
 /// Everybody may ask and approve; two others must approve.
-const PEOPLE: [&str; 4] = ["ada", "ben", "cyd", "dan"];
-const APPROVALS: u8 = 2;
+const USERS: [&str; 4] = ["ada", "ben", "cyd", "dan"];
+const REQUIRED_APPROVALS: u8 = 2;
 /// Requests that are decided at the same time, and the keys that they are about.
-const AT_ONCE: usize = 2;
+const CONCURRENT_REQUESTS: usize = 2;
 const KEYS: usize = 3;
 /// How long they wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(12);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 /// Longest pause between two requests, in milliseconds.
-const PAUSE: u64 = 300;
+const MAX_DELAY_MS: u64 = 300;
 
 /// People at work.
 pub struct Publishers {
@@ -47,25 +47,25 @@ impl Publishers {
     /// # Errors
     /// If there can be no such namespace.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
-        let people = PEOPLE.map(|name| format!("user:{}/{name}", People::REALM));
+        let people = USERS.map(|name| format!("user:{}/{name}", TokenIssuer::REALM));
         // Other clients write directly in `/`, which is refused if a reviewed namespace inherits the keys.
         let governance = json!({
             "inherit": false,
             "roles": { "publisher": people },
-            "workflow": { "requireApproval": true, "minApprovers": APPROVALS },
+            "workflow": { "requireApproval": true, "minApprovers": REQUIRED_APPROVALS },
         });
         let body = json!({ "path": NAMESPACE, "settings": { "governance": governance } }).to_string();
-        let nodes = cluster.http();
-        let status = call::post(&nodes[0], cluster.api_key(), "/api/v1/namespaces", &body).await?;
+        let nodes = cluster.http_addresses();
+        let status = requests::post(&nodes[0], cluster.api_key(), "/api/v1/namespaces", &body).await?;
         anyhow::ensure!(status == 201, "create {NAMESPACE}: status {status}");
         let (stop, mut tasks) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
-        for number in 0..AT_ONCE {
+        for number in 0..CONCURRENT_REQUESTS {
             let publisher = Publisher {
-                random: random.branch(20_000 + number),
+                random: random.fork(20_000 + number),
                 nodes: nodes.clone(),
-                tokens: PEOPLE.map(|name| cluster.people().token(name)).to_vec(),
+                tokens: USERS.map(|name| cluster.token_issuer().token(name)).to_vec(),
             };
-            tasks.spawn(publisher.work(Arc::clone(&stop)));
+            tasks.spawn(publisher.run(Arc::clone(&stop)));
         }
         Ok(Self { stop, tasks })
     }
@@ -77,15 +77,15 @@ impl Publishers {
     pub async fn stop(mut self) -> anyhow::Result<BTreeSet<String>> {
         self.stop.store(true, Ordering::Relaxed);
         let mut published = BTreeSet::new();
-        while let Some(ended) = self.tasks.join_next().await {
-            published.extend(ended.context("a publisher failed")?);
+        while let Some(result) = self.tasks.join_next().await {
+            published.extend(result.context("a publisher failed")?);
         }
         Ok(published)
     }
 }
 
 impl Publisher {
-    async fn work(mut self, stop: Arc<AtomicBool>) -> BTreeSet<String> {
+    async fn run(mut self, stop: Arc<AtomicBool>) -> BTreeSet<String> {
         let mut published = BTreeSet::new();
         let mut number = 0_u64;
         while !stop.load(Ordering::Relaxed) {
@@ -93,34 +93,36 @@ impl Publisher {
             if let Some(id) = self.publish(number).await {
                 published.insert(id);
             }
-            tokio::time::sleep(Duration::from_millis(self.random.below(PAUSE))).await;
+            tokio::time::sleep(Duration::from_millis(self.random.below(MAX_DELAY_MS))).await;
         }
         published
     }
 
     /// One request, from its submission on; its id if somebody was told that it is published.
     async fn publish(&mut self, number: u64) -> Option<String> {
-        let author = self.random.index(PEOPLE.len());
+        let author = self.random.index(USERS.len());
         // One key, or a change set of two.
         let (first, count) = (self.random.index(KEYS), 1 + self.random.index(2));
-        let text = format!("{number} by {}", PEOPLE[author]);
+        let text = format!("{number} by {}", USERS[author]);
         let changes = (first..first + count).map(|key| json!({"key": format!("key-{}", key % KEYS), "text": text}));
         let change = json!({"namespace": NAMESPACE, "changes": changes.collect::<Vec<_>>()});
-        let asked = self.ask(author, "/api/v1/publish-requests", &change).await?;
-        let (id, digest) = (asked["id"].as_str()?.to_owned(), asked["digest"].clone());
+        let submitted = self.post_as(author, "/api/v1/publish-requests", &change).await?;
+        let (id, digest) = (submitted["id"].as_str()?.to_owned(), submitted["digest"].clone());
         // Everybody, the author too, and one of them twice.
-        let mut approvers: Vec<_> = (0..PEOPLE.len()).collect();
-        approvers.push(self.random.index(PEOPLE.len()));
+        let mut approvers: Vec<_> = (0..USERS.len()).collect();
+        approvers.push(self.random.index(USERS.len()));
         self.random.shuffle(&mut approvers);
         for approver in approvers {
-            let seen = if self.random.chance(10) {
+            let approved_digest = if self.random.chance(10) {
                 json!(format!("sha256:{}", "0".repeat(64)))
             } else {
                 digest.clone()
             };
             let path = format!("/api/v1/publish-requests/{id}/approve");
-            let answer = self.ask(approver, &path, &json!({ "digest": seen })).await;
-            if answer.is_some_and(|answer| answer["state"] == "Published") {
+            let response = self
+                .post_as(approver, &path, &json!({ "digest": approved_digest }))
+                .await;
+            if response.is_some_and(|response| response["state"] == "Published") {
                 return Some(id);
             }
         }
@@ -128,15 +130,15 @@ impl Publisher {
     }
 
     /// Posts in the name of a person, to some node; the answer, if it was done.
-    async fn ask(&mut self, person: usize, path: &str, body: &Value) -> Option<Value> {
+    async fn post_as(&mut self, user: usize, path: &str, body: &Value) -> Option<Value> {
         let address = &self.nodes[self.random.index(self.nodes.len())];
-        let request = post(path, &format!("authorization: Bearer {}", self.tokens[person]), body);
+        let request = post(path, &format!("authorization: Bearer {}", self.tokens[user]), body);
         let exchange = async {
             let mut connection = Connection::open(address).await.ok()?;
-            let (status, answer) = connection.send(request.as_bytes()).await.ok()?;
-            let is_done = status == 200 || status == 201;
-            is_done.then(|| serde_json::from_slice(answer).ok()).flatten()
+            let (status, response) = connection.send(request.as_bytes()).await.ok()?;
+            let is_success = status == 200 || status == 201;
+            is_success.then(|| serde_json::from_slice(response).ok()).flatten()
         };
-        tokio::time::timeout(PATIENCE, exchange).await.ok().flatten()
+        tokio::time::timeout(REQUEST_TIMEOUT, exchange).await.ok().flatten()
     }
 }

@@ -12,7 +12,7 @@ impl Random {
 
     /// Another source, for somebody who is called `number`.
     #[must_use]
-    pub fn branch(&self, number: usize) -> Self {
+    pub fn fork(&self, number: usize) -> Self {
         let number = u64::try_from(number).unwrap_or(u64::MAX);
         let mut branch = Self(self.0 ^ number.wrapping_mul(0xA24B_AED4_963E_E407));
         branch.next();

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 
 use super::cluster::{Cluster, eventually};
-use super::oracle::{Broken, Violation};
+use super::oracle::{Violation, ViolationKind};
 use crate::harness::http;
 
 /// What one node has.
@@ -21,15 +21,15 @@ pub async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violat
     let status = cluster.status(leader).await?;
     let index = status.last_log_index;
     let (mut replicas, mut violations) = (Vec::new(), Vec::new());
-    for (node, address) in cluster.http().iter().enumerate() {
+    for (node, address) in cluster.http_addresses().iter().enumerate() {
         // A node that has just come back may first need the whole log.
-        let (replica, is_sound) = eventually(&format!("node {node} has applied {index}"), async || {
-            read_one(address, cluster.api_key(), index).await
+        let (replica, is_chain_valid) = eventually(&format!("node {node} has applied {index}"), async || {
+            read_replica(address, cluster.api_key(), index).await
         })
         .await?;
-        if !is_sound {
+        if !is_chain_valid {
             let evidence = format!("node {node} finds its own chain broken");
-            violations.push(Violation::new(Broken::AuditBroken, evidence));
+            violations.push(Violation::new(ViolationKind::AuditBroken, evidence));
         }
         replicas.push(replica);
     }
@@ -37,13 +37,13 @@ pub async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violat
     Ok((replicas, violations))
 }
 
-async fn read_one(address: &str, api_key: &str, index: u64) -> anyhow::Result<(Replica, bool)> {
+async fn read_replica(address: &str, api_key: &str, index: u64) -> anyhow::Result<(Replica, bool)> {
     let at = format!("consistency=index={index}");
     let verified = http::get(address, api_key, &format!("/api/v1/audit:verify?{at}")).await?;
-    let is_sound = verified["ok"] == true;
+    let is_chain_valid = verified["ok"] == true;
     // One that is broken is followed up to there.
     anyhow::ensure!(
-        verified["complete"] == true || !is_sound,
+        verified["complete"] == true || !is_chain_valid,
         "the chain is too long for one call"
     );
     let head = &verified["head"];
@@ -61,7 +61,7 @@ async fn read_one(address: &str, api_key: &str, index: u64) -> anyhow::Result<(R
             None => break,
         }
     }
-    Ok((Replica { head, pages }, is_sound))
+    Ok((Replica { head, pages }, is_chain_valid))
 }
 
 /// All nodes have the same.
@@ -76,7 +76,7 @@ fn compare(replicas: &[Replica]) -> Vec<Violation> {
                 first.map(|first| &first.head),
                 replica.head
             );
-            Violation::new(Broken::ReplicasDiffer, evidence)
+            Violation::new(ViolationKind::ReplicasDiffer, evidence)
         })
         .collect()
 }
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replica_that_differs_in_its_trail_or_in_a_value_is_caught() {
+    fn diverging_audit_head_or_value_is_detected() {
         let replica = |hash: &str, value: &str| Replica {
             head: (7, hash.to_owned()),
             pages: vec![value.to_owned()],

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use crate::harness::processes::Process;
 
 /// The calls that make a write durable.
-const CALLS: &str = "fsync,fdatasync";
+const SYNC_SYSCALLS: &str = "fsync,fdatasync";
 
 /// An attached tracer. It lets go when it is dropped.
 #[derive(Debug)]
@@ -19,28 +19,28 @@ pub struct Tracer {
 
 impl Tracer {
     /// Every sync of `process` takes so much longer.
-    pub fn delay(process: &Process, by: Duration, folder: &Path) -> anyhow::Result<Self> {
-        Self::attach(process, &format!("delay_enter={}", by.as_micros()), folder)
+    pub fn delay(process: &Process, by: Duration, dir: &Path) -> anyhow::Result<Self> {
+        Self::attach(process, &format!("delay_enter={}", by.as_micros()), dir)
     }
 
     /// Every sync of `process` fails with `EIO`.
-    pub fn fail(process: &Process, folder: &Path) -> anyhow::Result<Self> {
-        Self::attach(process, "error=EIO", folder)
+    pub fn fail(process: &Process, dir: &Path) -> anyhow::Result<Self> {
+        Self::attach(process, "error=EIO", dir)
     }
 
-    fn attach(process: &Process, what: &str, folder: &Path) -> anyhow::Result<Self> {
+    fn attach(process: &Process, injection: &str, dir: &Path) -> anyhow::Result<Self> {
         let mut command = Command::new("strace");
         command
-            .args(["-f", "-e", &format!("trace={CALLS}")])
-            .args(["-e", &format!("inject={CALLS}:{what}")])
+            .args(["-f", "-e", &format!("trace={SYNC_SYSCALLS}")])
+            .args(["-e", &format!("inject={SYNC_SYSCALLS}:{injection}")])
             .args(["-p", &process.id().to_string()]);
-        let name = format!("strace-{}-{what}", process.id());
-        let process = Process::start(&name, &mut command, folder)?;
+        let name = format!("strace-{}-{injection}", process.id());
+        let process = Process::start(&name, &mut command, dir)?;
         Ok(Self { process })
     }
 
     /// How many syncs were delayed, or failed, so far.
-    pub fn injected(&self) -> anyhow::Result<usize> {
+    pub fn injection_count(&self) -> anyhow::Result<usize> {
         let log = std::fs::read_to_string(self.process.log()).context("read what strace says")?;
         let is_injected = |line: &&str| line.contains("(DELAYED)") || line.contains("(INJECTED)");
         Ok(log.lines().filter(is_injected).count())

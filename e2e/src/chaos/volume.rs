@@ -7,35 +7,35 @@ use std::process::Command;
 
 use anyhow::Context as _;
 
-use super::enclosure::{run, run_command};
+use super::sandbox::{run, run_command};
 
 /// Size of a file system; the file takes what is written only.
-const BYTES: u64 = 512 << 20;
+const VOLUME_BYTES: u64 = 512 << 20;
 /// Left free by the file that takes the room: less than the eighth of the volume that a node keeps back.
-const LEFT: u64 = 16 << 20;
+const FREE_BYTES_WHEN_FULL: u64 = 16 << 20;
 /// Written and synced before a cut, so it must be there after it.
-const SYNCED: &str = "synced";
+const SYNCED_MARKER: &str = "synced";
 /// Written and not synced before a cut, so it must not.
-const UNSYNCED: &str = "unsynced";
+const UNSYNCED_MARKER: &str = "unsynced";
 
 /// A mounted file system. Dropping it unmounts it; at the latest it is unmounted when the room of the run ends. With the
 /// mount the loop device ends.
 #[derive(Debug)]
 pub struct Volume {
     image: PathBuf,
-    mounted: PathBuf,
+    mount_point: PathBuf,
 }
 
 impl Volume {
     /// Makes and mounts the file system `name` below `folder`.
-    pub fn make(folder: &Path, name: &str) -> anyhow::Result<Self> {
+    pub fn create(dir: &Path, name: &str) -> anyhow::Result<Self> {
         let volume = Self {
-            image: folder.join(format!("{name}.ext4")),
-            mounted: folder.join(name),
+            image: dir.join(format!("{name}.ext4")),
+            mount_point: dir.join(name),
         };
         let image = File::create(&volume.image).context("create the image")?;
-        image.set_len(BYTES).context("size the image")?;
-        std::fs::create_dir_all(&volume.mounted).context("create the mount point")?;
+        image.set_len(VOLUME_BYTES).context("size the image")?;
+        std::fs::create_dir_all(&volume.mount_point).context("create the mount point")?;
         let mut format = Command::new("mkfs.ext4");
         format.args([
             "-q",
@@ -51,19 +51,19 @@ impl Volume {
     }
 
     /// Where the node keeps its data.
-    pub fn data(&self) -> PathBuf {
-        self.mounted.join("data")
+    pub fn data_dir(&self) -> PathBuf {
+        self.mount_point.join("data")
     }
 
     fn mount(&self) -> anyhow::Result<()> {
         let mut mount = Command::new("mount");
-        run_command(mount.args(["-o", "loop"]).arg(&self.image).arg(&self.mounted))?;
+        run_command(mount.args(["-o", "loop"]).arg(&self.image).arg(&self.mount_point))?;
         Ok(())
     }
 
     /// Takes all room but a little.
     pub fn fill(&self) -> anyhow::Result<()> {
-        let mounted = self.mounted.display().to_string();
+        let mounted = self.mount_point.display().to_string();
         let free = run("df", ["--output=avail", "-B1", &mounted])?;
         let free: u64 = free
             .lines()
@@ -71,15 +71,17 @@ impl Volume {
             .and_then(|line| line.trim().parse().ok())
             .context("df says nothing")?;
         let mut fallocate = Command::new("fallocate");
-        fallocate.arg("-l").arg(free.saturating_sub(LEFT).to_string());
-        run_command(fallocate.arg(self.mounted.join("ballast")))?;
+        fallocate
+            .arg("-l")
+            .arg(free.saturating_sub(FREE_BYTES_WHEN_FULL).to_string());
+        run_command(fallocate.arg(self.mount_point.join("ballast")))?;
         Ok(())
     }
 
     /// Takes the little too.
-    pub fn fill_to_the_brim(&self) -> anyhow::Result<()> {
+    pub fn fill_completely(&self) -> anyhow::Result<()> {
         self.fill()?;
-        let ballast = File::options().append(true).open(self.mounted.join("ballast"));
+        let ballast = File::options().append(true).open(self.mount_point.join("ballast"));
         let mut ballast = ballast.context("open what takes the room")?;
         match std::io::copy(&mut std::io::repeat(0), &mut ballast) {
             Err(error) if error.kind() == ErrorKind::StorageFull => Ok(()),
@@ -88,28 +90,28 @@ impl Volume {
     }
 
     /// Gives the room back.
-    pub fn make_room(&self) -> anyhow::Result<()> {
-        std::fs::remove_file(self.mounted.join("ballast")).context("remove what takes the room")
+    pub fn free_space(&self) -> anyhow::Result<()> {
+        std::fs::remove_file(self.mount_point.join("ballast")).context("remove what takes the room")
     }
 
     /// Throws away what the node had. The node must have ended.
     pub fn wipe(&self) -> anyhow::Result<()> {
-        std::fs::remove_dir_all(self.data()).context("remove the data")
+        std::fs::remove_dir_all(self.data_dir()).context("remove the data")
     }
 
     /// Writes what [`Self::restore_power`] looks for.
-    pub fn prepare_cut(&self) -> anyhow::Result<()> {
-        let mut synced = File::create(self.mounted.join(SYNCED)).context("create a file")?;
+    pub fn prepare_power_cut(&self) -> anyhow::Result<()> {
+        let mut synced = File::create(self.mount_point.join(SYNCED_MARKER)).context("create a file")?;
         synced.write_all(b"synced").context("write a file")?;
         synced.sync_all().context("sync a file")?;
-        let folder = File::open(&self.mounted).context("open the folder")?;
-        folder.sync_all().context("sync the folder")
+        let dir = File::open(&self.mount_point).context("open the folder")?;
+        dir.sync_all().context("sync the folder")
     }
 
     /// From now on nothing reaches the disk, and what was not synced is lost (`EXT4_IOC_SHUTDOWN` without a flush).
     pub fn cut_power(&self) -> anyhow::Result<()> {
-        std::fs::write(self.mounted.join(UNSYNCED), b"unsynced").context("write a file")?;
-        let mounted = self.mounted.display().to_string();
+        std::fs::write(self.mount_point.join(UNSYNCED_MARKER), b"unsynced").context("write a file")?;
+        let mounted = self.mount_point.display().to_string();
         run("xfs_io", ["-x", "-c", "shutdown", &mounted])?;
         Ok(())
     }
@@ -117,21 +119,21 @@ impl Volume {
     /// Mounts what is on the disk. The node must have ended. Fails unless what was synced before the cut is there; false
     /// if what was not is there too: the kernel happened to write it out in time, and the cut took nothing.
     pub fn restore_power(&self) -> anyhow::Result<bool> {
-        let mounted = self.mounted.display().to_string();
+        let mounted = self.mount_point.display().to_string();
         run("umount", [mounted.as_str()])?;
         self.mount()?;
-        let read = |name| std::fs::read(self.mounted.join(name)).unwrap_or_default();
-        anyhow::ensure!(read(SYNCED) == b"synced", "the cut took what was synced");
-        let took = read(UNSYNCED) != b"unsynced";
+        let read = |name| std::fs::read(self.mount_point.join(name)).unwrap_or_default();
+        anyhow::ensure!(read(SYNCED_MARKER) == b"synced", "the cut took what was synced");
+        let lost_unsynced = read(UNSYNCED_MARKER) != b"unsynced";
         // Its name may be there. Whoever shortens a file that is there has ext4 write it out at once.
-        let _ = std::fs::remove_file(self.mounted.join(UNSYNCED));
-        Ok(took)
+        let _ = std::fs::remove_file(self.mount_point.join(UNSYNCED_MARKER));
+        Ok(lost_unsynced)
     }
 }
 
 impl Drop for Volume {
     fn drop(&mut self) {
         // What fails here ends with the room.
-        let _ = run("umount", [self.mounted.display().to_string().as_str()]);
+        let _ = run("umount", [self.mount_point.display().to_string().as_str()]);
     }
 }

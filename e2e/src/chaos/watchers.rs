@@ -7,19 +7,20 @@ use anyhow::Context as _;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use super::call;
 use super::cluster::Cluster;
-use super::oracle::{Broken, Record, Violation};
+use super::oracle::{FinalState, Violation, ViolationKind};
 use super::random::Random;
+use super::requests;
+pub use crate::compat::chaos_watchers::*;
 
 /// A stream that is silent for longer is dead: heartbeats come every 15 s.
-const SILENCE: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Longest time on one connection, in milliseconds: going on after a break is what is looked at.
-const STAY: u64 = 5_000;
+const MAX_CONNECTION_MS: u64 = 5_000;
 
 /// What one watcher heard.
 #[derive(Clone, Debug, Default)]
-pub struct Heard {
+pub struct ReceivedEvents {
     /// Everything up to this log index is older; none before the stream was ready.
     pub since: Option<u64>,
     /// Id of the last event.
@@ -34,7 +35,7 @@ pub struct Heard {
 
 /// Watchers at work; they end when this is dropped.
 pub struct Watchers {
-    heard: Vec<Arc<Mutex<Heard>>>,
+    received: Vec<Arc<Mutex<ReceivedEvents>>>,
     _tasks: JoinSet<()>,
 }
 
@@ -43,46 +44,50 @@ struct Watcher {
     nodes: Vec<String>,
     api_key: String,
     random: Random,
-    heard: Arc<Mutex<Heard>>,
+    received: Arc<Mutex<ReceivedEvents>>,
 }
 
 impl Watchers {
     /// Starts a watcher for each node of `cluster`; each goes to the next node when one fails it.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
-        let (mut heard, mut tasks) = (Vec::new(), JoinSet::new());
-        for node in cluster.all() {
+        let (mut events, mut tasks) = (Vec::new(), JoinSet::new());
+        for node in cluster.node_indices() {
             let watcher = Watcher {
                 node,
-                nodes: cluster.http(),
+                nodes: cluster.http_addresses(),
                 api_key: cluster.api_key().to_owned(),
-                random: random.branch(1_000 + node),
-                heard: Arc::default(),
+                random: random.fork(1_000 + node),
+                received: Arc::default(),
             };
-            heard.push(Arc::clone(&watcher.heard));
-            tasks.spawn(watcher.work());
+            events.push(Arc::clone(&watcher.received));
+            tasks.spawn(watcher.run());
         }
-        let watchers = Self { heard, _tasks: tasks };
+        let watchers = Self {
+            received: events,
+            _tasks: tasks,
+        };
         super::cluster::eventually("every watch is ready", async || {
-            let all_are = watchers.heard().iter().all(|heard| heard.since.is_some());
-            all_are.then_some(()).context("one is not")
+            let all_ready = watchers.received().iter().all(|events| events.since.is_some());
+            all_ready.then_some(()).context("one is not")
         })
         .await?;
         Ok(watchers)
     }
 
     /// What each of them heard so far.
-    pub fn heard(&self) -> Vec<Heard> {
-        self.heard.iter().map(|heard| lock(heard).clone()).collect()
+    pub fn received(&self) -> Vec<ReceivedEvents> {
+        self.received.iter().map(|events| lock(events).clone()).collect()
     }
 
     /// Waits until all have heard of the change at `index`, or have had the time to; what each of them heard.
-    pub async fn heard_up_to(&self, index: u64) -> Vec<Heard> {
-        let deadline = Instant::now() + 2 * SILENCE;
+    pub async fn wait_for_index(&self, index: u64) -> Vec<ReceivedEvents> {
+        let deadline = Instant::now() + 2 * IDLE_TIMEOUT;
         loop {
-            let heard = self.heard();
-            let has_heard = |heard: &Heard| heard.changes.last().is_some_and(|(last, ..)| *last >= index);
-            if heard.iter().all(has_heard) || Instant::now() > deadline {
-                return heard;
+            let events = self.received();
+            let has_caught_up =
+                |events: &ReceivedEvents| events.changes.last().is_some_and(|(last, ..)| *last >= index);
+            if events.iter().all(has_caught_up) || Instant::now() > deadline {
+                return events;
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -90,11 +95,11 @@ impl Watchers {
 }
 
 impl Watcher {
-    async fn work(mut self) {
+    async fn run(mut self) {
         loop {
-            let stay = Duration::from_millis(500 + self.random.below(STAY));
+            let lifetime = Duration::from_millis(500 + self.random.below(MAX_CONNECTION_MS));
             // Where the time is up it leaves by itself, as a client may.
-            if tokio::time::timeout(stay, self.listen()).await.is_ok() {
+            if tokio::time::timeout(lifetime, self.listen()).await.is_ok() {
                 self.node = (self.node + 1) % self.nodes.len();
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
@@ -103,16 +108,17 @@ impl Watcher {
 
     /// Listens on one connection for as long as it lasts.
     async fn listen(&self) -> anyhow::Result<()> {
-        let last_id = lock(&self.heard).last_id.clone();
+        let last_id = lock(&self.received).last_id.clone();
         let resume = last_id.map_or(String::new(), |id| format!("last-event-id: {id}\r\n"));
-        let fields = format!("accept: text/event-stream\r\n{resume}");
-        let mut stream = call::stream(&self.nodes[self.node], &self.api_key, "/api/v1/watch", &fields).await?;
+        let headers = format!("accept: text/event-stream\r\n{resume}");
+        let mut stream =
+            requests::open_stream(&self.nodes[self.node], &self.api_key, "/api/v1/watch", &headers).await?;
         if !resume.is_empty() {
-            lock(&self.heard).resumed += 1;
+            lock(&self.received).resumed += 1;
         }
         let (mut id, mut event, mut data) = (None, String::new(), String::new());
         loop {
-            let line = tokio::time::timeout(SILENCE, stream.body_line()).await;
+            let line = tokio::time::timeout(IDLE_TIMEOUT, stream.body_line()).await;
             let line = line.context("silence")??.context("the stream ended")?;
             // A line without its end is not whole.
             let line = line.strip_suffix('\n').context("the stream broke off")?;
@@ -121,7 +127,7 @@ impl Watcher {
                 Some(("event", text)) => text.clone_into(&mut event),
                 Some(("data", text)) => text.clone_into(&mut data),
                 _ if line.is_empty() && !event.is_empty() => {
-                    lock(&self.heard).take(id.take(), &event, &data);
+                    lock(&self.received).record_event(id.take(), &event, &data);
                     event.clear();
                 }
                 _ => {}
@@ -130,8 +136,8 @@ impl Watcher {
     }
 }
 
-impl Heard {
-    fn take(&mut self, id: Option<String>, event: &str, data: &str) {
+impl ReceivedEvents {
+    fn record_event(&mut self, id: Option<String>, event: &str, data: &str) {
         let data: Value = serde_json::from_str(data).unwrap_or(Value::Null);
         match (event, &id) {
             ("ready", _) => {
@@ -156,74 +162,74 @@ impl Heard {
 }
 
 /// Holds what a watcher heard against what changed.
-pub fn check(heard: &Heard, record: &Record) -> Vec<Violation> {
-    let complaints = heard
+pub fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
+    let complaints = events
         .complaints
         .iter()
-        .map(|complaint| Violation::new(Broken::WatchBroken, complaint));
+        .map(|complaint| Violation::new(ViolationKind::WatchBroken, complaint));
     let mut violations: Vec<_> = complaints.collect();
-    let since = heard.since.unwrap_or(u64::MAX);
-    let mut expected: Vec<_> = record
+    let since = events.since.unwrap_or(u64::MAX);
+    let mut expected: Vec<_> = final_state
         .iter()
         .flat_map(|(key, changes)| changes.iter().map(|change| (change.index, key.clone(), change.version)))
         .filter(|(index, ..)| *index > since)
         .collect();
     expected.sort();
-    if heard.changes != expected {
-        let same = heard.changes.iter().zip(&expected).take_while(|(a, b)| a == b).count();
-        let (is, should_be) = (heard.changes.get(same), expected.get(same));
+    if events.changes != expected {
+        let common_prefix = events.changes.iter().zip(&expected).take_while(|(a, b)| a == b).count();
+        let (received, wanted) = (events.changes.get(common_prefix), expected.get(common_prefix));
         let evidence = format!(
-            "change number {same} was {is:?} and not {should_be:?}; {} of {} heard",
-            heard.changes.len(),
+            "change number {common_prefix} was {received:?} and not {wanted:?}; {} of {} heard",
+            events.changes.len(),
             expected.len()
         );
-        violations.push(Violation::new(Broken::WatchBroken, evidence));
+        violations.push(Violation::new(ViolationKind::WatchBroken, evidence));
     }
     violations
 }
 
-fn lock(heard: &Mutex<Heard>) -> std::sync::MutexGuard<'_, Heard> {
-    heard.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(events: &Mutex<ReceivedEvents>) -> std::sync::MutexGuard<'_, ReceivedEvents> {
+    events.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::oracle::Change;
+    use super::super::oracle::StoredVersion;
     use super::*;
 
-    fn record() -> Record {
-        let change = |version, index| Change {
+    fn sample_state() -> FinalState {
+        let change = |version, index| StoredVersion {
             version,
             index,
             value: Some(index.to_string()),
         };
-        Record::from([
+        FinalState::from([
             ("a".to_owned(), vec![change(1, 3), change(2, 9)]),
             ("b".to_owned(), vec![change(1, 5)]),
         ])
     }
 
-    fn heard(since: u64, changes: &[(u64, &str, u64)]) -> Heard {
+    fn received_events(since: u64, changes: &[(u64, &str, u64)]) -> ReceivedEvents {
         let owned = changes
             .iter()
             .map(|(index, key, version)| (*index, (*key).to_owned(), *version));
-        Heard {
+        ReceivedEvents {
             since: Some(since),
             changes: owned.collect(),
-            ..Heard::default()
+            ..ReceivedEvents::default()
         }
     }
 
     #[test]
-    fn a_watch_that_heard_everything_after_it_was_ready_is_let_through() {
+    fn watch_receiving_all_changes_after_ready_passes() {
         for changes in [&[(3, "a", 1), (5, "b", 1), (9, "a", 2)][..], &[(9, "a", 2)]] {
             let since = changes[0].0 - 1;
-            assert_eq!(check(&heard(since, changes), &record()), []);
+            assert_eq!(check(&received_events(since, changes), &sample_state()), []);
         }
     }
 
     #[test]
-    fn a_watch_that_missed_repeated_or_reordered_a_change_is_caught() {
+    fn missed_repeated_or_reordered_change_is_detected() {
         let bad: [&[(u64, &str, u64)]; 4] = [
             &[(3, "a", 1), (9, "a", 2)],
             &[(3, "a", 1), (5, "b", 1), (5, "b", 1), (9, "a", 2)],
@@ -231,14 +237,18 @@ mod tests {
             &[(3, "a", 1), (5, "b", 1)],
         ];
         for changes in bad {
-            assert_eq!(check(&heard(0, changes), &record()).len(), 1, "{changes:?}");
+            assert_eq!(
+                check(&received_events(0, changes), &sample_state()).len(),
+                1,
+                "{changes:?}"
+            );
         }
     }
 
     #[test]
-    fn a_reset_is_caught() {
-        let mut heard = heard(9, &[]);
-        heard.take(Some("20".to_owned()), "reset", "{\"reason\":\"unknown\",\"index\":20}");
-        assert_eq!(check(&heard, &record()).len(), 1);
+    fn watch_reset_is_detected() {
+        let mut events = received_events(9, &[]);
+        events.record_event(Some("20".to_owned()), "reset", "{\"reason\":\"unknown\",\"index\":20}");
+        assert_eq!(check(&events, &sample_state()).len(), 1);
     }
 }

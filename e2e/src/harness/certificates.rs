@@ -62,15 +62,15 @@ impl Authority {
     }
 
     /// Writes `ca.crt`, `tls.crt` and `tls.key` of a new node certificate for `host` into `folder`.
-    pub fn write_node_folder(&self, folder: &Path, host: &str) -> anyhow::Result<()> {
+    pub fn write_node_folder(&self, dir: &Path, host: &str) -> anyhow::Result<()> {
         let leaf = self.leaf("node", host)?;
-        std::fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
+        std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
         for (name, text) in [
             ("ca.crt", &self.certificate),
             ("tls.crt", &leaf.certificate),
             ("tls.key", &leaf.key),
         ] {
-            std::fs::write(folder.join(name), text).with_context(|| format!("write {name}"))?;
+            std::fs::write(dir.join(name), text).with_context(|| format!("write {name}"))?;
         }
         Ok(())
     }

@@ -5,14 +5,15 @@ use std::process::{Command, Stdio};
 
 use anyhow::Context as _;
 
+pub use crate::compat::harness_helm::*;
 use crate::harness::console::Console;
-use crate::harness::kubectl::{Kubectl, quoted};
+use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::repository_root;
 
 /// The chart of the CRDs, from the repository's root.
-pub const KINDS: &str = "charts/confman-crds";
+pub const CRDS_CHART: &str = "charts/confman-crds";
 /// The chart of operator and admission.
-pub const CONFMAN: &str = "charts/confman";
+pub const CONFMAN_CHART: &str = "charts/confman";
 /// Unused; part of the API of release 0.2.0. See [`Release::charts`](super::release::Release::charts).
 #[doc(hidden)]
 pub const RELEASED: [&str; 2] = [
@@ -29,7 +30,7 @@ pub struct Helm {
 
 impl Helm {
     /// Helm for the Kubernetes that `kubectl` speaks to.
-    pub fn of(kubectl: &Kubectl) -> Self {
+    pub fn for_kubectl(kubectl: &Kubectl) -> Self {
         Self {
             kubeconfig: kubectl.kubeconfig.clone(),
         }
@@ -40,20 +41,20 @@ impl Helm {
     /// # Errors
     /// When it fails; the error holds what it printed.
     pub fn run(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
-        let printed = self.briefly(console, arguments)?;
+        let printed = self.run_hiding_output(console, arguments)?;
         console.output(&printed);
         Ok(printed)
     }
 
     /// Runs a command of which only the command is worth showing.
-    pub fn briefly(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
-        let words: Vec<_> = arguments.iter().map(|argument| quoted(argument)).collect();
+    pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
+        let words: Vec<_> = arguments.iter().map(|argument| shell_quote(argument)).collect();
         console.command(&format!("helm {}", words.join(" ")));
-        self.quiet(arguments)
+        self.run_silently(arguments)
     }
 
     /// Runs a command without showing it.
-    pub fn quiet(&self, arguments: &[&str]) -> anyhow::Result<String> {
+    pub fn run_silently(&self, arguments: &[&str]) -> anyhow::Result<String> {
         let mut command = Command::new(repository_root().join("e2e/scripts/helm"));
         command
             .args(arguments)

@@ -28,7 +28,7 @@ pub struct Connection {
 impl Connection {
     /// Connects to `host:port`.
     pub async fn open(address: &str) -> anyhow::Result<Self> {
-        connect(address).await.map(Self::over)
+        connect(address).await.map(Self::from_stream)
     }
 
     /// The same from the address `source`, as a pod has its own.
@@ -39,10 +39,12 @@ impl Connection {
             .with_context(|| format!("bind {source}"))?;
         socket.set_nodelay(true).context("switch Nagle's algorithm off")?;
         let stream = socket.connect(address.parse()?).await;
-        Ok(Self::over(stream.with_context(|| format!("connect to {address}"))?))
+        Ok(Self::from_stream(
+            stream.with_context(|| format!("connect to {address}"))?,
+        ))
     }
 
-    fn over(stream: TcpStream) -> Self {
+    fn from_stream(stream: TcpStream) -> Self {
         Self {
             stream: BufReader::new(stream),
             head: String::new(),
@@ -52,7 +54,7 @@ impl Connection {
 
     /// Sends a whole request; the answer's status and body.
     pub async fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, &[u8])> {
-        let status = self.ask(request).await?;
+        let status = self.send_for_status(request).await?;
         anyhow::ensure!(
             self.header("transfer-encoding").is_none(),
             "a chunked answer was not expected"
@@ -64,7 +66,7 @@ impl Connection {
     }
 
     /// Sends a whole request; the answer's status. The body is still to be read.
-    pub async fn ask(&mut self, request: &[u8]) -> anyhow::Result<u16> {
+    pub async fn send_for_status(&mut self, request: &[u8]) -> anyhow::Result<u16> {
         self.stream.get_mut().write_all(request).await.context("send")?;
         self.head.clear();
         loop {
@@ -113,6 +115,6 @@ pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Val
         anyhow::ensure!(status == 200, "{path}: {status} {}", String::from_utf8_lossy(body));
         serde_json::from_slice(body).with_context(|| format!("{path}: no JSON"))
     };
-    let answer = tokio::time::timeout(Duration::from_secs(20), exchange).await;
-    answer.with_context(|| format!("{path}: no answer in time"))?
+    let response = tokio::time::timeout(Duration::from_secs(20), exchange).await;
+    response.with_context(|| format!("{path}: no answer in time"))?
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use sha2::{Digest as _, Sha256};
 
+pub use crate::compat::harness_images::*;
 use crate::harness::repository_root;
 
 /// One image.
@@ -45,8 +46,8 @@ const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_
 pub type Replacement = (String, String);
 
 /// The reference of an image with this very program: another program's is another one, and nothing of it runs by mistake.
-pub fn tagged(reference: &str, program: &Path) -> anyhow::Result<String> {
-    let bytes = fs::read(program).with_context(|| format!("read {}", program.display()))?;
+pub fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String> {
+    let bytes = fs::read(binary).with_context(|| format!("read {}", binary.display()))?;
     let digest = Sha256::digest(&bytes);
     let short = hex::encode(&digest[..6]);
     Ok(format!("{reference}-{short}"))
@@ -56,7 +57,7 @@ pub fn tagged(reference: &str, program: &Path) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// When a variable is not set; the error says how to make and name the image.
-pub fn pushed(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<Replacement>> {
+pub fn pushed_image_replacements(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
     let mut missing = Vec::new();
     for image in IMAGES {
@@ -67,7 +68,7 @@ pub fn pushed(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<R
                     replacements.push((DEFAULT_NODE_IMAGE.to_owned(), reference));
                 }
             }
-            None => missing.push(how_to_push(image)),
+            None => missing.push(push_instructions(image)),
         }
     }
     anyhow::ensure!(
@@ -78,7 +79,7 @@ pub fn pushed(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<R
     Ok(replacements)
 }
 
-fn how_to_push(image: Image) -> String {
+fn push_instructions(image: Image) -> String {
     let Image { program, variable, .. } = image;
     format!(
         "  export {variable}=REGISTRY/{program}:dev\n  \
@@ -88,7 +89,7 @@ fn how_to_push(image: Image) -> String {
 }
 
 /// How a role's subject names a Kubernetes user. What stands before a slash is a realm, so a name with one says its own.
-pub fn subject(username: &str) -> String {
+pub fn role_subject(username: &str) -> String {
     match username
         .strip_prefix("system:serviceaccount:")
         .and_then(|account| account.split_once(':'))
@@ -101,10 +102,10 @@ pub fn subject(username: &str) -> String {
 
 /// Copies the manifest, or folder of manifests, at `path` (from the repository's root) into `folder`, with the replacements.
 /// Returns the path of the copy.
-pub fn copy(path: &str, folder: &Path, replacements: &[Replacement]) -> anyhow::Result<String> {
+pub fn copy_manifest(path: &str, dir: &Path, replacements: &[Replacement]) -> anyhow::Result<String> {
     let original = repository_root().join(path);
     let name = original.file_name().context("a manifest has a name")?;
-    let copy = folder.join(name);
+    let copy = dir.join(name);
     if !original.is_dir() {
         copy_file(&original, &copy, replacements)?;
         return Ok(copy.display().to_string());
@@ -134,9 +135,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_image_without_a_name_is_told_how_to_be_made() {
+    fn missing_image_variable_gives_push_instructions() {
         let only_node = |name: &str| (name == "CONFMAN_NODE_IMAGE").then(|| "here/node:1".to_owned());
-        let error = pushed(only_node).expect_err("two are missing").to_string();
+        let error = pushed_image_replacements(only_node)
+            .expect_err("two are missing")
+            .to_string();
         assert!(error.contains("export CONFMAN_OPERATOR_IMAGE="), "{error}");
         assert!(
             error.contains("e2e/kube/image program $CONFMAN_READER_IMAGE"),
@@ -146,16 +149,19 @@ mod tests {
     }
 
     #[test]
-    fn copies_name_other_images_and_the_person_who_installs() -> anyhow::Result<()> {
-        let folder = tempfile::tempdir()?;
-        let mut replacements = pushed(|name| Some(format!("here/{name}:1")))?;
-        replacements.push(("user:admin".to_owned(), subject("system:serviceaccount:ci:deployer")));
-        let samples = copy("manifests/samples/", folder.path(), &replacements)?;
+    fn copy_replaces_images_and_installing_user() -> anyhow::Result<()> {
+        let dir = tempfile::tempdir()?;
+        let mut replacements = pushed_image_replacements(|name| Some(format!("here/{name}:1")))?;
+        replacements.push((
+            "user:admin".to_owned(),
+            role_subject("system:serviceaccount:ci:deployer"),
+        ));
+        let samples = copy_manifest("manifests/samples/", dir.path(), &replacements)?;
         let nodes = fs::read_to_string(Path::new(&samples).join("nodes.yaml"))?;
         assert!(nodes.contains("image: here/CONFMAN_NODE_IMAGE:1"), "{nodes}");
         assert!(nodes.contains("- serviceaccount:ci/deployer"), "{nodes}");
         for file in ["manifests/install.yaml", "e2e/src/story/reader.yaml"] {
-            let copied = fs::read_to_string(copy(file, folder.path(), &replacements)?)?;
+            let copied = fs::read_to_string(copy_manifest(file, dir.path(), &replacements)?)?;
             assert!(
                 !copied.contains("localhost/"),
                 "{file} names an image that no registry has"
@@ -165,11 +171,11 @@ mod tests {
     }
 
     #[test]
-    fn a_role_names_users_and_service_accounts() {
-        assert_eq!(subject("system:admin"), "user:system:admin");
-        assert_eq!(subject("system:serviceaccount:a:b"), "serviceaccount:a/b");
+    fn subject_maps_users_and_service_accounts() {
+        assert_eq!(role_subject("system:admin"), "user:system:admin");
+        assert_eq!(role_subject("system:serviceaccount:a:b"), "serviceaccount:a/b");
         assert_eq!(
-            subject("arn:aws:iam::1:user/ada"),
+            role_subject("arn:aws:iam::1:user/ada"),
             "user:kubernetes/arn:aws:iam::1:user/ada"
         );
     }

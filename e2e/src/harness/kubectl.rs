@@ -8,7 +8,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use crate::harness::console::{Console, Look};
+pub use crate::compat::harness_kubectl::*;
+use crate::harness::console::{Console, PollResult};
 use crate::harness::repository_root;
 
 /// How a command is run in a person's name.
@@ -36,34 +37,34 @@ pub struct Kubectl {
 /// The word by which `kubectl` finds our plugin. It takes flags behind that word only.
 const PLUGIN: &str = "confman";
 /// What a terminal is told to forget the line that is on it.
-const ERASE: &str = "\u{1b}[K";
+const ERASE_LINE: &str = "\u{1b}[K";
 /// How a question of the plugin ends.
-const QUESTION: &str = "[y/N] ";
+const PROMPT_SUFFIX: &str = "[y/N] ";
 /// More than one line of shell asks.
-const MOST_QUESTIONS: usize = 8;
+const MAX_PROMPTS: usize = 8;
 
 impl Kubectl {
     /// The same for people who work in the Kubernetes namespace `namespace`: a kubeconfig in `folder`, laid over the present
     /// one, says so for every context. The present one stays as it is.
-    pub fn inside(&self, namespace: &str, folder: &Path) -> anyhow::Result<Self> {
-        let known: Value = serde_json::from_str(&self.quiet(&["config", "view", "-o", "json"])?)?;
-        let mut over = json!({"apiVersion": "v1", "kind": "Config"});
+    pub fn with_namespace(&self, namespace: &str, dir: &Path) -> anyhow::Result<Self> {
+        let current: Value = serde_json::from_str(&self.run_silently(&["config", "view", "-o", "json"])?)?;
+        let mut overlay = json!({"apiVersion": "v1", "kind": "Config"});
         for field in ["current-context", "contexts"] {
-            over[field] = known[field].clone();
+            overlay[field] = current[field].clone();
         }
-        for context in over["contexts"].as_array_mut().into_iter().flatten() {
+        for context in overlay["contexts"].as_array_mut().into_iter().flatten() {
             context["context"]["namespace"] = json!(namespace);
         }
-        let path = folder.join("kubeconfig");
-        std::fs::write(&path, over.to_string()).with_context(|| format!("write {}", path.display()))?;
-        let below = match &self.kubeconfig {
+        let path = dir.join("kubeconfig");
+        std::fs::write(&path, overlay.to_string()).with_context(|| format!("write {}", path.display()))?;
+        let base = match &self.kubeconfig {
             Some(own) => own.display().to_string(),
             None => {
                 std::env::var("KUBECONFIG").or_else(|_| std::env::var("HOME").map(|home| home + "/.kube/config"))?
             }
         };
         Ok(Self {
-            kubeconfig: Some(format!("{}:{below}", path.display()).into()),
+            kubeconfig: Some(format!("{}:{base}", path.display()).into()),
             ..self.clone()
         })
     }
@@ -72,17 +73,17 @@ impl Kubectl {
     ///
     /// # Errors
     /// When it fails; the error holds what it printed.
-    pub fn run(&self, console: &Console, person: Option<&str>, arguments: &[&str]) -> anyhow::Result<String> {
-        console.command(&self.typed(person, arguments));
-        let printed = succeeded(&self.start(person, arguments)?)?;
+    pub fn run(&self, console: &Console, user: Option<&str>, arguments: &[&str]) -> anyhow::Result<String> {
+        console.command(&self.format_command(user, arguments));
+        let printed = stdout_or_error(&self.execute(user, arguments)?)?;
         console.output(&printed);
         Ok(printed)
     }
 
     /// Runs a command of which only the command is worth showing.
-    pub fn briefly(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
-        console.command(&self.typed(None, arguments));
-        succeeded(&self.start(None, arguments)?).map(drop)
+    pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
+        console.command(&self.format_command(None, arguments));
+        stdout_or_error(&self.execute(None, arguments)?).map(drop)
     }
 
     /// Runs lines of shell on a terminal where somebody types `y` whenever they are asked; shows it and what is on the
@@ -90,10 +91,10 @@ impl Kubectl {
     ///
     /// # Errors
     /// When it fails; the error holds what was on the terminal.
-    pub fn agree(&self, console: &Console, lines: &str) -> anyhow::Result<String> {
+    pub fn run_confirming_prompts(&self, console: &Console, lines: &str) -> anyhow::Result<String> {
         console.command(lines);
-        let mut command = self.surrounded(Command::new("script"));
-        let shell = format!("bash -ec {}", quoted(lines));
+        let mut command = self.with_environment(Command::new("script"));
+        let shell = format!("bash -ec {}", shell_quote(lines));
         command.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
         command
             .stdin(Stdio::piped())
@@ -101,39 +102,44 @@ impl Kubectl {
             .stderr(Stdio::piped());
         let mut child = command.spawn().context("run script(1), which brings a terminal")?;
         // Held until the end: a terminal whose input ends is one that somebody has left.
-        let mut keyboard = child.stdin.take().context("script(1) reads")?;
-        keyboard.write_all(&b"y\n".repeat(MOST_QUESTIONS)).context("answer")?;
+        let mut stdin = child.stdin.take().context("script(1) reads")?;
+        stdin.write_all(&b"y\n".repeat(MAX_PROMPTS)).context("answer")?;
         let output = child.wait_with_output().context("wait for the terminal")?;
         // What was typed in advance is not beside its question.
-        let text = String::from_utf8_lossy(&output.stdout).replace(QUESTION, &format!("{QUESTION}y\n"));
-        let left = |line: &str| line.rsplit(ERASE).next().unwrap_or_default().trim_end().to_owned();
-        let on_terminal = text.lines().map(left).skip_while(|line| line == "y");
-        let printed = on_terminal.collect::<Vec<_>>().join("\n");
-        console.output(&printed);
-        anyhow::ensure!(output.status.success(), "{lines}: {}\n{printed}", output.status);
-        Ok(printed)
+        let text = String::from_utf8_lossy(&output.stdout).replace(PROMPT_SUFFIX, &format!("{PROMPT_SUFFIX}y\n"));
+        let visible_text = |line: &str| line.rsplit(ERASE_LINE).next().unwrap_or_default().trim_end().to_owned();
+        let on_terminal = text.lines().map(visible_text).skip_while(|line| line == "y");
+        let screen = on_terminal.collect::<Vec<_>>().join("\n");
+        console.output(&screen);
+        anyhow::ensure!(output.status.success(), "{lines}: {}\n{screen}", output.status);
+        Ok(screen)
     }
 
     /// Runs a command that must be refused, shows it and the refusal, and returns the refusal.
     ///
     /// # Errors
     /// When it is accepted.
-    pub fn refused(&self, console: &Console, person: Option<&str>, arguments: &[&str]) -> anyhow::Result<String> {
-        console.command(&self.typed(person, arguments));
-        let output = self.start(person, arguments)?;
-        let refusal = String::from_utf8_lossy(&output.stderr).into_owned();
-        console.output(&refusal);
+    pub fn run_expecting_rejection(
+        &self,
+        console: &Console,
+        user: Option<&str>,
+        arguments: &[&str],
+    ) -> anyhow::Result<String> {
+        console.command(&self.format_command(user, arguments));
+        let output = self.execute(user, arguments)?;
+        let rejection = String::from_utf8_lossy(&output.stderr).into_owned();
+        console.output(&rejection);
         anyhow::ensure!(!output.status.success(), "this was accepted, and must not be");
-        Ok(refusal)
+        Ok(rejection)
     }
 
     /// Runs a command without showing it.
-    pub fn quiet(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let output = self.start(None, arguments)?;
+    pub fn run_silently(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        let output = self.execute(None, arguments)?;
         anyhow::ensure!(
             output.status.success(),
             "{}: {}",
-            self.typed(None, arguments),
+            self.format_command(None, arguments),
             String::from_utf8_lossy(&output.stderr).trim()
         );
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -141,7 +147,7 @@ impl Kubectl {
 
     /// One object as JSON; none when it does not exist.
     pub fn get(&self, namespace: &str, kind: &str, name: &str) -> anyhow::Result<Option<Value>> {
-        let printed = self.quiet(&["-n", namespace, "get", kind, name, "--ignore-not-found", "-o", "json"])?;
+        let printed = self.run_silently(&["-n", namespace, "get", kind, name, "--ignore-not-found", "-o", "json"])?;
         if printed.trim().is_empty() {
             return Ok(None);
         }
@@ -156,31 +162,33 @@ impl Kubectl {
         console: &Console,
         (namespace, kind, name): (&str, &str, &str),
         timeout: Duration,
-        look: impl Fn(&Value) -> anyhow::Result<Look<T>>,
+        check: impl Fn(&Value) -> anyhow::Result<PollResult<T>>,
     ) -> anyhow::Result<T> {
         console.wait_for(&format!("{kind} {name}"), timeout, || {
             match self.get(namespace, kind, name)? {
-                Some(object) => look(&object),
-                None => Ok(Look::NotYet("does not exist yet".to_owned())),
+                Some(object) => check(&object),
+                None => Ok(PollResult::NotYet("does not exist yet".to_owned())),
             }
         })
     }
 
     /// The command as a person would type it.
-    pub fn typed(&self, person: Option<&str>, arguments: &[&str]) -> String {
-        let words = self.words(person, arguments);
-        let words: Vec<_> = words.iter().map(|word| quoted(word)).collect();
+    pub fn format_command(&self, user: Option<&str>, arguments: &[&str]) -> String {
+        let words = self.arguments_for_user(user, arguments);
+        let words: Vec<_> = words.iter().map(|word| shell_quote(word)).collect();
         format!("kubectl {}", words.join(" "))
     }
 
     /// The command, to be run by the caller; relative paths start at the repository's root.
-    pub fn command(&self, person: Option<&str>, arguments: &[&str]) -> Command {
-        let mut command = self.surrounded(Command::new(&self.program));
-        command.args(self.words(person, arguments)).stdin(Stdio::null());
+    pub fn command(&self, user: Option<&str>, arguments: &[&str]) -> Command {
+        let mut command = self.with_environment(Command::new(&self.program));
+        command
+            .args(self.arguments_for_user(user, arguments))
+            .stdin(Stdio::null());
         command
     }
 
-    fn surrounded(&self, mut command: Command) -> Command {
+    fn with_environment(&self, mut command: Command) -> Command {
         command.current_dir(repository_root());
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
         if let Some(kubeconfig) = &self.kubeconfig {
@@ -189,15 +197,15 @@ impl Kubectl {
         command
     }
 
-    fn start(&self, person: Option<&str>, arguments: &[&str]) -> anyhow::Result<Output> {
-        let output = self.command(person, arguments).output();
+    fn execute(&self, user: Option<&str>, arguments: &[&str]) -> anyhow::Result<Output> {
+        let output = self.command(user, arguments).output();
         output.with_context(|| format!("run {}", self.program.display()))
     }
 
-    fn words(&self, person: Option<&str>, arguments: &[&str]) -> Vec<String> {
+    fn arguments_for_user(&self, user: Option<&str>, arguments: &[&str]) -> Vec<String> {
         let mut words: Vec<_> = arguments.iter().map(|&argument| argument.to_owned()).collect();
-        if let Some(person) = person {
-            let place = if arguments.first() == Some(&PLUGIN) {
+        if let Some(user) = user {
+            let position = if arguments.first() == Some(&PLUGIN) {
                 words.len()
             } else {
                 0
@@ -206,21 +214,21 @@ impl Kubectl {
                 Identity::Context => "--context",
                 Identity::Impersonation => "--as",
             };
-            words.insert(place, format!("{flag}={person}"));
+            words.insert(position, format!("{flag}={user}"));
         }
         words
     }
 }
 
 /// What a command printed.
-fn succeeded(output: &Output) -> anyhow::Result<String> {
-    let complaint = String::from_utf8_lossy(&output.stderr);
-    anyhow::ensure!(output.status.success(), "{}", complaint.trim());
+fn stdout_or_error(output: &Output) -> anyhow::Result<String> {
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    anyhow::ensure!(output.status.success(), "{}", stderr.trim());
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// An argument as a shell takes it.
-pub(crate) fn quoted(argument: &str) -> String {
+pub(crate) fn shell_quote(argument: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,@".contains(letter);
     if !argument.is_empty() && argument.chars().all(plain) {
         argument.to_owned()
@@ -241,17 +249,17 @@ pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
 }
 
 /// Found when the condition is `True` for the newest generation; otherwise what it says.
-pub fn is_true(object: &Value, kind: &str) -> Look<()> {
+pub fn check_condition(object: &Value, kind: &str) -> PollResult<()> {
     let Some(condition) = condition(object, kind) else {
-        return Look::NotYet(format!("no condition {kind} yet"));
+        return PollResult::NotYet(format!("no condition {kind} yet"));
     };
     let generation = object.pointer("/metadata/generation").and_then(Value::as_i64);
     let observed = object.pointer("/status/observedGeneration").and_then(Value::as_i64);
     if text_at(condition, "/status") == "True" && (observed.is_none() || observed == generation) {
-        return Look::Found(());
+        return PollResult::Found(());
     }
     let (reason, message) = (text_at(condition, "/reason"), text_at(condition, "/message"));
-    Look::NotYet(format!("{kind}={} {reason}: {message}", text_at(condition, "/status")))
+    PollResult::NotYet(format!("{kind}={} {reason}: {message}", text_at(condition, "/status")))
 }
 
 #[cfg(test)]
@@ -268,34 +276,37 @@ mod tests {
     }
 
     #[test]
-    fn commands_are_shown_as_they_can_be_typed() {
+    fn typed_commands_are_quoted_and_name_user() {
         let patch = r#"[{"op":"add"}]"#;
         assert_eq!(
-            kubectl(Identity::Context).typed(Some("bob"), &["patch", "cpr", "x", "-p", patch]),
+            kubectl(Identity::Context).format_command(Some("bob"), &["patch", "cpr", "x", "-p", patch]),
             r#"kubectl --context=bob patch cpr x -p '[{"op":"add"}]'"#
         );
         assert_eq!(
-            kubectl(Identity::Impersonation).typed(Some("bob"), &["get", "cpr"]),
+            kubectl(Identity::Impersonation).format_command(Some("bob"), &["get", "cpr"]),
             "kubectl --as=bob get cpr"
         );
         assert_eq!(
-            kubectl(Identity::Context).typed(None, &["get", "cpr"]),
+            kubectl(Identity::Context).format_command(None, &["get", "cpr"]),
             "kubectl get cpr"
         );
         assert_eq!(
-            kubectl(Identity::Context).typed(Some("bob"), &["confman", "review"]),
+            kubectl(Identity::Context).format_command(Some("bob"), &["confman", "review"]),
             "kubectl confman review --context=bob"
         );
     }
 
     #[test]
-    fn a_condition_of_an_older_generation_is_not_believed() {
+    fn condition_of_older_generation_is_ignored() {
         let object = |observed: i64| {
             json!({"metadata": {"generation": 2}, "status": {"observedGeneration": observed,
                 "conditions": [{"type": "Ready", "status": "True", "reason": "AllReady", "message": "3 of 3"}]}})
         };
-        assert!(matches!(is_true(&object(2), "Ready"), Look::Found(())));
-        assert!(matches!(is_true(&object(1), "Ready"), Look::NotYet(_)));
-        assert!(matches!(is_true(&object(2), "Available"), Look::NotYet(_)));
+        assert!(matches!(check_condition(&object(2), "Ready"), PollResult::Found(())));
+        assert!(matches!(check_condition(&object(1), "Ready"), PollResult::NotYet(_)));
+        assert!(matches!(
+            check_condition(&object(2), "Available"),
+            PollResult::NotYet(_)
+        ));
     }
 }

@@ -8,16 +8,17 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::harness::console::{Console, seconds};
+pub use crate::compat::harness_kubernetes::*;
+use crate::harness::console::{Console, format_duration};
 use crate::harness::kubectl::{Identity, Kubectl};
 use crate::harness::repository_root;
 
 /// Kubernetes namespace of the operator.
-pub const SYSTEM: &str = "confman-system";
+pub const SYSTEM_NAMESPACE: &str = "confman-system";
 /// Kubernetes namespace of the samples.
 pub const NAMESPACE: &str = "confman-demo";
 /// Everything that comes once for each Kubernetes.
-pub const INSTALL: &str = "manifests/install.yaml";
+pub const INSTALL_MANIFEST: &str = "manifests/install.yaml";
 /// Label of the operator's Kubernetes namespace where the story brought it: whose it is.
 const OWNER_LABEL: &str = "confman.io/story";
 
@@ -57,30 +58,30 @@ pub struct Kubernetes {
 
 impl Kubernetes {
     /// Brings one up for `use_it`, and takes it down whatever happened; the first error is the one to report.
-    pub fn lent(
+    pub fn with_temporary_cluster(
         console: &Console,
         name: &str,
         origin: Origin,
-        use_it: impl FnOnce(&Console, &Self) -> anyhow::Result<()>,
+        body: impl FnOnce(&Console, &Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let kubernetes = Self::known(origin, name)?;
-        kubernetes.end_with_this_process()?;
-        let used = Self::up(console, origin, name).and_then(|kubernetes| use_it(console, &kubernetes));
-        let removed = kubernetes
+        let kubernetes = Self::new(origin, name)?;
+        kubernetes.remove_on_process_exit()?;
+        let result = Self::up(console, origin, name).and_then(|kubernetes| body(console, &kubernetes));
+        let teardown = kubernetes
             .down(console)
             .and_then(|()| kubernetes.expect_no_leftovers(console));
-        used.and(removed)
+        result.and(teardown)
     }
 
     /// Starts it where it has to be started; starting again is harmless.
     pub fn up(console: &Console, origin: Origin, name: &str) -> anyhow::Result<Self> {
         let started = Instant::now();
-        let kubernetes = Self::known(origin, name)?;
+        let kubernetes = Self::new(origin, name)?;
         match origin {
             Origin::Local => run(console, "e2e/kube/cluster", &["up", "--name", name, "--level", "node"])?,
             Origin::Kind => {
                 // A kubeconfig of its own: the person's current context stays what it is.
-                let kubeconfig = folder(origin, name)?.join("kubeconfig").display().to_string();
+                let kubeconfig = demo_dir(origin, name)?.join("kubeconfig").display().to_string();
                 let verb: &[_] = if kind_clusters()?.iter().any(|known| known == name) {
                     &["export", "kubeconfig"]
                 } else {
@@ -91,7 +92,7 @@ impl Kubernetes {
             }
             Origin::Current => kubernetes.claim(console)?,
         }
-        let version = kubernetes.kubectl.quiet(&["version"])?;
+        let version = kubernetes.kubectl.run_silently(&["version"])?;
         let server = version
             .lines()
             .find(|line| line.starts_with("Server Version"))
@@ -102,14 +103,14 @@ impl Kubernetes {
 
     /// Starts the control level of a local one: an API server without pods, for which nobody need be root.
     pub fn up_without_pods(console: &Console, name: &str) -> anyhow::Result<Self> {
-        let kubernetes = Self::known(Origin::Local, name)?;
+        let kubernetes = Self::new(Origin::Local, name)?;
         let up = ["up", "--name", name, "--level", "control"];
         run(console, "e2e/kube/cluster", &up)?;
         Ok(kubernetes)
     }
 
     /// The same without starting anything.
-    pub fn known(origin: Origin, name: &str) -> anyhow::Result<Self> {
+    pub fn new(origin: Origin, name: &str) -> anyhow::Result<Self> {
         let impersonating = |kubeconfig| Kubectl {
             program: PathBuf::from("kubectl"),
             kubeconfig,
@@ -118,12 +119,12 @@ impl Kubernetes {
         };
         let kubectl = match origin {
             Origin::Local => Kubectl {
-                program: cache_folder()?.join("kube/bin/kubectl"),
-                kubeconfig: Some(local_folder(name)?.join("kubeconfig")),
+                program: cache_dir()?.join("kube/bin/kubectl"),
+                kubeconfig: Some(local_cluster_dir(name)?.join("kubeconfig")),
                 identity: Identity::Context,
                 variables: Vec::new(),
             },
-            Origin::Kind => impersonating(Some(folder(origin, name)?.join("kubeconfig"))),
+            Origin::Kind => impersonating(Some(demo_dir(origin, name)?.join("kubeconfig"))),
             Origin::Current => impersonating(None),
         };
         Ok(Self {
@@ -134,7 +135,7 @@ impl Kubernetes {
     }
 
     /// Ends this Kubernetes when this process ends, however that comes about; for tests, which leave nothing behind.
-    pub fn end_with_this_process(&self) -> anyhow::Result<()> {
+    pub fn remove_on_process_exit(&self) -> anyhow::Result<()> {
         if self.origin == Origin::Local {
             let status = Command::new(repository_root().join("e2e/kube/end-with"))
                 .args([&std::process::id().to_string(), &self.name])
@@ -146,7 +147,7 @@ impl Kubernetes {
     }
 
     /// Makes the image `reference` from a program and lets the pods use it.
-    pub fn load_image(&self, console: &Console, reference: &str, program: &Path) -> anyhow::Result<()> {
+    pub fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
         let archive = tempfile::Builder::new()
             .suffix(".tar")
             .tempfile()
@@ -155,7 +156,7 @@ impl Kubernetes {
         run(
             console,
             "e2e/kube/image",
-            &["program", reference, &program.display().to_string(), &archive],
+            &["program", reference, &binary.display().to_string(), &archive],
         )?;
         match self.origin {
             Origin::Local => run(console, "e2e/kube/cluster", &["load", "--name", &self.name, &archive]),
@@ -175,20 +176,20 @@ impl Kubernetes {
             Origin::Local => run(console, "e2e/kube/cluster", &["down", "--name", &self.name])?,
             Origin::Kind => {
                 run(console, "kind", &["delete", "cluster", "--name", &self.name])?;
-                self.remove_folder()?;
+                self.remove_dir()?;
             }
             Origin::Current => {
                 let Some(owner) = self.owner()? else {
                     console.done("nothing to remove", started.elapsed());
                     return Ok(());
                 };
-                anyhow::ensure!(owner == self.name, "{}", not_ours(&owner));
+                anyhow::ensure!(owner == self.name, "{}", already_installed_message(&owner));
                 // While the operator still runs: its pods go first, then what they needed.
-                for what in [["namespace", NAMESPACE], ["-f", INSTALL]] {
+                for what in [["namespace", NAMESPACE], ["-f", INSTALL_MANIFEST]] {
                     let delete = ["delete", what[0], what[1], "--ignore-not-found"];
                     self.kubectl.run(console, None, &delete)?;
                 }
-                self.remove_folder()?;
+                self.remove_dir()?;
             }
         }
         console.done("removed", started.elapsed());
@@ -196,7 +197,7 @@ impl Kubernetes {
     }
 
     /// Takes the API server away for `time`, where it is ours to stop; pods go on. False where nothing was done.
-    pub fn without_api_server(&self, console: &Console, time: Duration) -> anyhow::Result<bool> {
+    pub fn stop_api_server_for(&self, console: &Console, time: Duration) -> anyhow::Result<bool> {
         if self.origin != Origin::Local {
             return Ok(false);
         }
@@ -208,23 +209,23 @@ impl Kubernetes {
     }
 
     /// A folder for what belongs to this Kubernetes on this machine; it goes with it.
-    pub fn folder(&self) -> anyhow::Result<PathBuf> {
-        folder(self.origin, &self.name)
+    pub fn dir(&self) -> anyhow::Result<PathBuf> {
+        demo_dir(self.origin, &self.name)
     }
 
-    fn remove_folder(&self) -> anyhow::Result<()> {
-        let folder = self.folder()?;
-        std::fs::remove_dir_all(&folder).with_context(|| format!("remove {}", folder.display()))
+    fn remove_dir(&self) -> anyhow::Result<()> {
+        let dir = self.dir()?;
+        std::fs::remove_dir_all(&dir).with_context(|| format!("remove {}", dir.display()))
     }
 
     /// On a Kubernetes that is somebody's own, nothing may be replaced, and later removed, that the story did not bring.
     fn claim(&self, console: &Console) -> anyhow::Result<()> {
         match self.owner()? {
             Some(owner) if owner == self.name => return Ok(()),
-            Some(owner) => anyhow::bail!(not_ours(&owner)),
+            Some(owner) => anyhow::bail!(already_installed_message(&owner)),
             None => {}
         }
-        let definitions = [
+        let get_crd = [
             "get",
             "crd",
             "confmanclusters.confman.io",
@@ -232,18 +233,23 @@ impl Kubernetes {
             "-o",
             "name",
         ];
-        anyhow::ensure!(self.kubectl.quiet(&definitions)?.is_empty(), "{}", not_ours(""));
+        anyhow::ensure!(
+            self.kubectl.run_silently(&get_crd)?.is_empty(),
+            "{}",
+            already_installed_message("")
+        );
         let label = format!("{OWNER_LABEL}={}", self.name);
-        self.kubectl.run(console, None, &["create", "namespace", SYSTEM])?;
-        let labelled = ["label", "namespace", SYSTEM, &label];
-        self.kubectl.run(console, None, &labelled).map(drop)
+        self.kubectl
+            .run(console, None, &["create", "namespace", SYSTEM_NAMESPACE])?;
+        let add_label = ["label", "namespace", SYSTEM_NAMESPACE, &label];
+        self.kubectl.run(console, None, &add_label).map(drop)
     }
 
     /// Who brought Confman to this Kubernetes: the name in a label, empty for somebody else; none where there is none.
     fn owner(&self) -> anyhow::Result<Option<String>> {
-        let printed = self
-            .kubectl
-            .quiet(&["get", "namespace", SYSTEM, "--ignore-not-found", "-o", "json"])?;
+        let printed =
+            self.kubectl
+                .run_silently(&["get", "namespace", SYSTEM_NAMESPACE, "--ignore-not-found", "-o", "json"])?;
         if printed.trim().is_empty() {
             return Ok(None);
         }
@@ -261,7 +267,7 @@ impl Kubernetes {
     }
 }
 
-fn not_ours(owner: &str) -> String {
+fn already_installed_message(owner: &str) -> String {
     let whose = if owner.is_empty() {
         String::new()
     } else {
@@ -273,23 +279,23 @@ fn not_ours(owner: &str) -> String {
     )
 }
 
-fn folder(origin: Origin, name: &str) -> anyhow::Result<PathBuf> {
-    let folder = match origin {
-        Origin::Local => local_folder(name)?.join("story"),
-        Origin::Kind | Origin::Current => cache_folder()?.join("story").join(name),
+fn demo_dir(origin: Origin, name: &str) -> anyhow::Result<PathBuf> {
+    let dir = match origin {
+        Origin::Local => local_cluster_dir(name)?.join("story"),
+        Origin::Kind | Origin::Current => cache_dir()?.join("story").join(name),
     };
-    std::fs::create_dir_all(&folder).with_context(|| format!("make {}", folder.display()))?;
-    Ok(folder)
+    std::fs::create_dir_all(&dir).with_context(|| format!("make {}", dir.display()))?;
+    Ok(dir)
 }
 
 /// Where builds and clusters live.
-pub(crate) fn cache_folder() -> anyhow::Result<PathBuf> {
+pub(crate) fn cache_dir() -> anyhow::Result<PathBuf> {
     let home = std::env::var_os("HOME").context("HOME is not set")?;
     Ok(PathBuf::from(home).join(".cache/confman"))
 }
 
-fn local_folder(name: &str) -> anyhow::Result<PathBuf> {
-    Ok(cache_folder()?.join("kube/clusters").join(name))
+fn local_cluster_dir(name: &str) -> anyhow::Result<PathBuf> {
+    Ok(cache_dir()?.join("kube/clusters").join(name))
 }
 
 fn kind_clusters() -> anyhow::Result<Vec<String>> {
@@ -330,7 +336,7 @@ fn run(console: &Console, program: &str, arguments: &[&str]) -> anyhow::Result<(
     anyhow::ensure!(
         status.success(),
         "{program} failed after {} with {status}:\n{}",
-        seconds(started.elapsed()),
+        format_duration(started.elapsed()),
         printed.join("\n")
     );
     Ok(())

@@ -1,5 +1,6 @@
 //! Those who ask and those who approve: people who log in with tokens of an issuer that the nodes know by its key alone.
 
+pub use crate::compat::harness_people::*;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -10,9 +11,9 @@ use sha2::{Digest as _, Sha256};
 
 const ISSUER: &str = "https://issuer.example.com";
 /// Longer than any run.
-const LIFE_SECONDS: i64 = 24 * 60 * 60;
+const TOKEN_TTL_SECS: i64 = 24 * 60 * 60;
 /// Tokens are this old, so that a node whose clock is behind takes them too.
-const AGE_SECONDS: i64 = 3 * 60 * 60;
+const TOKEN_BACKDATE_SECS: i64 = 3 * 60 * 60;
 
 /// Who asks for changes.
 pub const AUTHOR: &str = "author";
@@ -20,11 +21,11 @@ pub const AUTHOR: &str = "author";
 pub const REVIEWER: &str = "reviewer";
 
 /// The issuer of the people of the load.
-pub struct People {
+pub struct TokenIssuer {
     key: SigningKey,
 }
 
-impl People {
+impl TokenIssuer {
     /// Realm of them all.
     pub const REALM: &str = "bench";
 
@@ -58,7 +59,7 @@ impl People {
     pub fn token(&self, name: &str) -> String {
         let now = jiff::Timestamp::now().as_second();
         let claims = json!({
-            "iss": ISSUER, "aud": "confman", "sub": name, "iat": now - AGE_SECONDS, "exp": now + LIFE_SECONDS,
+            "iss": ISSUER, "aud": "confman", "sub": name, "iat": now - TOKEN_BACKDATE_SECS, "exp": now + TOKEN_TTL_SECS,
         });
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let signed = format!("{}.{}", part(&json!({"alg": "EdDSA", "kid": "bench"})), part(&claims));
@@ -67,7 +68,7 @@ impl People {
     }
 }
 
-impl Default for People {
+impl Default for TokenIssuer {
     fn default() -> Self {
         Self::new()
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
+pub use crate::compat::harness_processes::*;
 use anyhow::Context as _;
 
 /// One child process; dropping it kills and reaps it.
@@ -18,8 +19,8 @@ pub struct Process {
 
 impl Process {
     /// Starts `command` with output to `folder/name.log`.
-    pub fn start(name: &str, command: &mut Command, folder: &Path) -> anyhow::Result<Self> {
-        let log = folder.join(format!("{name}.log"));
+    pub fn start(name: &str, command: &mut Command, dir: &Path) -> anyhow::Result<Self> {
+        let log = dir.join(format!("{name}.log"));
         let output = File::create(&log).with_context(|| format!("create {}", log.display()))?;
         let child = command
             .stdin(Stdio::null())
@@ -41,8 +42,8 @@ impl Process {
         };
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<_> = log.lines().collect();
-        let end = lines[lines.len().saturating_sub(10)..].join("\n");
-        anyhow::bail!("{} ended with {status}; the end of its log:\n{end}", self.name);
+        let tail = lines[lines.len().saturating_sub(10)..].join("\n");
+        anyhow::bail!("{} ended with {status}; the end of its log:\n{tail}", self.name);
     }
 
     /// Its id.
@@ -56,7 +57,7 @@ impl Process {
     }
 
     /// What it ended with; none while it runs.
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+    pub fn exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         self.child.try_wait().context("ask for the process")
     }
 
@@ -74,24 +75,24 @@ impl Process {
     }
 
     /// Its memory.
-    pub fn memory(&self) -> Resident {
-        Resident::of(self.child.id())
+    pub fn memory(&self) -> MemoryUsage {
+        MemoryUsage::for_pid(self.child.id())
     }
 }
 
 /// Resident memory of a process in KiB, as the kernel counts it (proc(5)); 0 once the process is gone.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Resident {
+pub struct MemoryUsage {
     /// Now.
     pub now_kib: u64,
     /// The most so far.
     pub peak_kib: u64,
 }
 
-impl Resident {
+impl MemoryUsage {
     /// That of the process with this id.
-    pub fn of(process: u32) -> Self {
-        let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    pub fn for_pid(pid: u32) -> Self {
+        let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
         let field = |name: &str| {
             let line = status.lines().find_map(|line| line.strip_prefix(name));
             line.and_then(|line| line.split_whitespace().next()?.parse().ok())
@@ -105,12 +106,12 @@ impl Resident {
 
 impl Process {
     /// Processor time that it has used, user and system together.
-    pub fn processor_time(&self) -> Duration {
-        processor_time(&self.id().to_string())
+    pub fn cpu_time(&self) -> Duration {
+        read_cpu_time(&self.id().to_string())
     }
 
     /// Ends it with signal 9.
-    pub fn end(&mut self) {
+    pub fn kill(&mut self) {
         // Both fail only for a process that has ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -119,17 +120,20 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        self.end();
+        self.kill();
     }
 }
 
 /// The memory of every process whose command line begins with `command` and whose control group names `group`.
-pub fn memory_of(command: &str, group: &str) -> anyhow::Result<Vec<Resident>> {
-    Ok(ids_of(command, group)?.into_iter().map(Resident::of).collect())
+pub fn find_memory_usage(command: &str, group: &str) -> anyhow::Result<Vec<MemoryUsage>> {
+    Ok(find_pids(command, group)?
+        .into_iter()
+        .map(MemoryUsage::for_pid)
+        .collect())
 }
 
 /// The ids of those processes.
-pub fn ids_of(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
+pub fn find_pids(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir("/proc").context("list the processes")? {
         let entry = entry.context("list the processes")?;
@@ -146,11 +150,11 @@ pub fn ids_of(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
 }
 
 /// Processor time that this process has used, user and system together.
-pub fn own_processor_time() -> Duration {
-    processor_time("self")
+pub fn own_cpu_time() -> Duration {
+    read_cpu_time("self")
 }
 
-fn processor_time(process: &str) -> Duration {
+fn read_cpu_time(process: &str) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     // Fields after the parenthesised name (proc(5)): utime is the 12th of them, stime the 13th, in ticks of 10 ms.
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
@@ -163,9 +167,9 @@ fn processor_time(process: &str) -> Duration {
 }
 
 /// A program of the workspace: it lies beside this one, or one folder up when this one is a test.
-pub fn beside_this_program(name: &str) -> anyhow::Result<PathBuf> {
+pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("find this program")?;
-    let candidates = own.ancestors().skip(1).take(2).map(|folder| folder.join(name));
+    let candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
     let found = candidates.into_iter().find(|path| path.is_file());
     found.with_context(|| format!("{name} is not built: run `make build`"))
 }

@@ -5,13 +5,13 @@ use std::process::Command;
 
 use anyhow::Context as _;
 
-use crate::harness::kubernetes::cache_folder;
+use crate::harness::kubernetes::cache_dir;
 
 const BINARY: &str = "usr/bin/prometheus";
 
 /// Returns the path of the binary. The first call downloads the package.
 pub(crate) fn binary() -> anyhow::Result<PathBuf> {
-    let tools = cache_folder()?.join("tools");
+    let tools = cache_dir()?.join("tools");
     let binary = tools.join("prometheus/prometheus");
     if binary.exists() {
         return Ok(binary);

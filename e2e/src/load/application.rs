@@ -9,16 +9,16 @@ use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair, RsaPublicKeyComponents};
 use serde_json::json;
 
-use super::Work;
+use super::Workload;
 use super::drive::{Client, Plan, drive};
-use super::http::{Calls, ConfmanClient, Operation, check};
+use super::http::{ConfmanClient, Operation, RequestGenerator, ensure_success};
 use crate::harness::http::{Connection, post};
 use crate::harness::nodes::LocalNodes;
 
 const ISSUER: &str = "https://kubernetes.default.svc";
 /// Size of each value.
 pub(super) const VALUE_BYTES: usize = 40;
-pub(super) const DOTENV: &str = "accept: text/x-dotenv";
+pub(super) const ACCEPT_DOTENV: &str = "accept: text/x-dotenv";
 
 /// Signs tokens with RS256, as an API server does.
 pub(super) struct ServiceAccount(RsaKeyPair);
@@ -36,14 +36,14 @@ impl ServiceAccount {
         let jwks = json!({"keys": [{"kty": "RSA", "kid": "k", "use": "sig", "alg": "RS256", "n": n, "e": e}]});
         nodes.trust_service_accounts(ISSUER, &jwks.to_string())?;
         let account = Self(key);
-        let (request, give_up) = (
-            get("/api/v1/whoami", &account.token(0)?, "accept: */*"),
+        let (request, deadline) = (
+            get_request("/api/v1/whoami", &account.token(0)?, "accept: */*"),
             Instant::now() + Duration::from_mins(1),
         );
         for address in &nodes.http {
             let mut connection = Connection::open(address).await?;
             while connection.send(request.as_bytes()).await?.0 != 200 {
-                anyhow::ensure!(Instant::now() < give_up, "{address} accepts no ServiceAccount token");
+                anyhow::ensure!(Instant::now() < deadline, "{address} accepts no ServiceAccount token");
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         }
@@ -72,44 +72,44 @@ impl ServiceAccount {
 }
 
 /// A GET with a token and further `headers`.
-pub(super) fn get(path: &str, token: &str, headers: &str) -> String {
+pub(super) fn get_request(path: &str, token: &str, headers: &str) -> String {
     format!("GET {path} HTTP/1.1\r\nhost: confman\r\nauthorization: Bearer {token}\r\n{headers}\r\n\r\n")
 }
 
 /// Creates `paths`, which the `ServiceAccount` may read.
-pub(super) async fn create(nodes: &LocalNodes, paths: &[String]) -> anyhow::Result<()> {
+pub(super) async fn create_namespaces(nodes: &LocalNodes, paths: &[String]) -> anyhow::Result<()> {
     let mut connection = Connection::open(&nodes.http[0]).await?;
     for path in paths {
         let settings = json!({"governance": {"roles": {"viewer": ["serviceaccount:shop/web"]}}});
         let body = json!({"path": path, "settings": settings});
         let request = post("/api/v1/namespaces", &format!("x-api-key: {}", nodes.api_key), &body);
-        let (status, answer) = connection.send(request.as_bytes()).await?;
-        check(status, answer).with_context(|| format!("create {path}"))?;
+        let (status, response) = connection.send(request.as_bytes()).await?;
+        ensure_success(status, response).with_context(|| format!("create {path}"))?;
     }
     Ok(())
 }
 
 /// Writes to the keys of `namespace`.
-pub(super) async fn writer(nodes: &LocalNodes, namespace: &str, keys: u64) -> anyhow::Result<ConfmanClient> {
-    let work = Work {
+pub(super) async fn open_writer(nodes: &LocalNodes, namespace: &str, keys: u64) -> anyhow::Result<ConfmanClient> {
+    let work = Workload {
         operation: Operation::Put,
         keys,
         value_bytes: VALUE_BYTES,
     };
-    ConfmanClient::open(&nodes.http[0], Calls::new(&nodes.api_key, namespace, work)).await
+    ConfmanClient::open(&nodes.http[0], RequestGenerator::new(&nodes.api_key, namespace, work)).await
 }
 
 /// Spreads `keys` values evenly over `root`, `root/team` and `root/team/app`, and returns the last path.
 pub(super) async fn fill(nodes: &LocalNodes, root: &str, keys: u64) -> anyhow::Result<String> {
     let levels = ["", "/team", "/team/app"].map(|level| format!("{root}{level}"));
-    create(nodes, &levels).await?;
+    create_namespaces(nodes, &levels).await?;
     for (level, namespace) in (0..).zip(&levels) {
         let mut writers = Vec::new();
         for _ in 0..16 {
-            writers.push(writer(nodes, namespace, keys).await?);
+            writers.push(open_writer(nodes, namespace, keys).await?);
         }
         let written = drive(
-            Plan::counted(16, keys / 3, Duration::from_mins(2)),
+            Plan::fixed_count(16, keys / 3, Duration::from_mins(2)),
             writers,
             level * keys / 3,
         )
@@ -133,6 +133,6 @@ impl Client for Reader {
     async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
         let request = &self.requests[usize::try_from(sequence)? % self.requests.len()];
         let (status, body) = self.connection.send(request.as_bytes()).await?;
-        check(status, body)
+        ensure_success(status, body)
     }
 }

@@ -13,12 +13,12 @@ use crate::harness::http::Connection;
 use crate::harness::processes::{Process, free_ports};
 
 /// Starts this program again as the bare server, with its log in `folder`; its address.
-pub async fn start(body_bytes: usize, folder: &Path) -> anyhow::Result<(String, Process)> {
+pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Process)> {
     let port = free_ports(1)?.first().copied().context("no free port")?;
     let address = format!("127.0.0.1:{port}");
     let mut command = Command::new(std::env::current_exe().context("find this program")?);
     command.args(["bare", "--port", &port.to_string(), "--body-bytes"]);
-    let mut server = Process::start("bare", command.arg(body_bytes.to_string()), folder)?;
+    let mut server = Process::start("bare", command.arg(body_bytes.to_string()), dir)?;
     while Connection::open(&address).await.is_err() {
         server.expect_running()?;
         tokio::time::sleep(Duration::from_millis(10)).await;

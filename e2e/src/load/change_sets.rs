@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::json;
 
-use super::ground::{self, REVIEWED, ask};
+use super::namespaces::{self, REVIEWED_NAMESPACE, send_expecting};
 use super::pages::median;
-use super::publish::Request;
+use super::publish::PublishResponse;
+pub use crate::compat::load_change_sets::*;
 use crate::harness::http::{Connection, get, post};
 use crate::harness::nodes::{LocalNodes, Options};
-use crate::harness::people::{AUTHOR, People, REVIEWER};
+use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
 
 /// Keys per change set.
 const SIZES: [u32; 3] = [250, 500, 1_000];
@@ -23,9 +24,9 @@ const ROUNDS: u64 = 5;
 
 /// The median time for each number of keys.
 #[derive(Clone, Debug)]
-pub struct Measured(Vec<(u32, Duration)>);
+pub struct ChangeSetReport(Vec<(u32, Duration)>);
 
-impl fmt::Display for Measured {
+impl fmt::Display for ChangeSetReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             formatter,
@@ -47,47 +48,50 @@ impl fmt::Display for Measured {
 }
 
 /// Starts `nodes` nodes below `folder`, and publishes change sets of each size.
-pub async fn measure(folder: &Path, nodes: usize) -> anyhow::Result<Measured> {
-    let people = People::new();
+pub async fn measure(dir: &Path, nodes: usize) -> anyhow::Result<ChangeSetReport> {
+    let issuer = TokenIssuer::new();
     let options = Options {
-        identity: people.identity()?,
-        ..Options::new(folder, nodes)?
+        identity: issuer.identity()?,
+        ..Options::new(dir, nodes)?
     };
     let cluster = LocalNodes::start(&options).await?;
-    ground::lay(cluster.http.first().context("no node")?, &cluster.api_key).await?;
+    namespaces::create(cluster.http.first().context("no node")?, &cluster.api_key).await?;
     let mut rows = Vec::new();
     for keys in SIZES {
         let mut times = Vec::new();
         for round in 0..ROUNDS {
-            let time = publish(&cluster, &people, keys, round).await;
+            let time = publish(&cluster, &issuer, keys, round).await;
             times.push(time.with_context(|| format!("publish {keys} keys"))?);
         }
         rows.push((keys, median(times)));
     }
-    Ok(Measured(rows))
+    Ok(ChangeSetReport(rows))
 }
 
 /// The time from sending the approval to the first node until the last node returns the set's last key.
-async fn publish(cluster: &LocalNodes, people: &People, keys: u32, round: u64) -> anyhow::Result<Duration> {
+async fn publish(cluster: &LocalNodes, issuer: &TokenIssuer, keys: u32, round: u64) -> anyhow::Result<Duration> {
     let (first, last) = cluster.http.first().zip(cluster.http.last()).context("no node")?;
-    let [author, reviewer] = [AUTHOR, REVIEWER].map(|name| format!("authorization: Bearer {}", people.token(name)));
+    let [author, reviewer] = [AUTHOR, REVIEWER].map(|name| format!("authorization: Bearer {}", issuer.token(name)));
     let key = |number: u32| format!("set-{keys}-{number:04}");
     let value = super::value(round, VALUE_BYTES);
     let change = |number| json!({ "key": key(number), "text": value });
     let changes: Vec<_> = (1..=keys).map(change).collect();
-    let body = json!({ "namespace": REVIEWED, "changes": changes });
+    let body = json!({ "namespace": REVIEWED_NAMESPACE, "changes": changes });
     let mut connection = Connection::open(first).await?;
     let submission = post("/api/v1/publish-requests", &author, &body);
-    let opened: Request = ask(&mut connection, &submission, 201).await?;
+    let opened: PublishResponse = send_expecting(&mut connection, &submission, 201).await?;
     let path = format!("/api/v1/publish-requests/{}/approve", opened.id);
     let approval = post(&path, &reviewer, &json!({ "digest": opened.digest }));
-    let path = format!("/api/v1/config{REVIEWED}/{}?consistency=linearizable", key(keys));
+    let path = format!(
+        "/api/v1/config{REVIEWED_NAMESPACE}/{}?consistency=linearizable",
+        key(keys)
+    );
 
-    let began = Instant::now();
-    let (status, answer) = connection.send(approval.as_bytes()).await?;
-    anyhow::ensure!(status == 200, "status {status}: {}", String::from_utf8_lossy(answer));
+    let started = Instant::now();
+    let (status, response) = connection.send(approval.as_bytes()).await?;
+    anyhow::ensure!(status == 200, "status {status}: {}", String::from_utf8_lossy(response));
     let entry = get(last, &cluster.api_key, &path).await?;
-    let time = began.elapsed();
+    let time = started.elapsed();
     anyhow::ensure!(entry["value"] == value, "{} is not readable", opened.id);
     Ok(time)
 }

@@ -2,37 +2,42 @@
 
 use anyhow::Context as _;
 
-use super::compare::{FILLERS, Load, Target, filling};
+use super::compare::{FILL_CLIENTS, LoadOptions, Target, fill_plan};
 use super::drive::drive;
-use super::ground::{self, WRITTEN};
-use super::http::{Calls, ConfmanClient, Operation};
-use super::http2::{SharedConnection, SharingClient};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+use super::http2::{Http2Client, SharedConnection};
+use super::namespaces::{self, DIRECT_NAMESPACE};
 use super::publish::PublishClient;
-use super::{Work, etcd};
+use super::{Workload, etcd};
 
 /// Most bytes of values under way while nodes are filled: far less than makes them send writers away.
-const MOST_FILLING_BYTES: usize = 16 << 20;
+const MAX_FILL_BYTES_IN_FLIGHT: usize = 16 << 20;
 
 /// The nodes that each of `clients` clients calls: one of them; or all in turns where there are fewer clients than nodes,
 /// since one alone would have luck with its node or not.
-pub(super) fn spread(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
-    let of_client = |client| {
+pub(super) fn assign_nodes(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
+    let client_nodes = |client| {
         if clients < nodes {
             (0..nodes).collect()
         } else {
             vec![client % nodes]
         }
     };
-    (0..clients).map(of_client).collect()
+    (0..clients).map(client_nodes).collect()
 }
 
 /// Writes `writes` values without measuring, to one key of `load` after the other.
-pub(super) async fn fill(load: &Load, writes: u64, target: &Target<'_>) -> anyhow::Result<()> {
+pub(super) async fn fill(load: &LoadOptions, writes: u64, target: &Target<'_>) -> anyhow::Result<()> {
     let first = target.http.first().context("no node")?;
-    ground::lay(first, target.api_key).await?;
+    namespaces::create(first, target.api_key).await?;
     let work = load.work(Operation::Put);
-    let fillers = open(target, FILLERS.min(MOST_FILLING_BYTES / work.value_bytes), work).await?;
-    let filled = drive(filling(writes), fillers, 0).await.context("fill Confman")?;
+    let fillers = open_clients(
+        target,
+        FILL_CLIENTS.min(MAX_FILL_BYTES_IN_FLIGHT / work.value_bytes),
+        work,
+    )
+    .await?;
+    let filled = drive(fill_plan(writes), fillers, 0).await.context("fill Confman")?;
     let why = filled.first_failure.as_deref().unwrap_or("the time is over");
     anyhow::ensure!(
         filled.operations == writes,
@@ -42,10 +47,14 @@ pub(super) async fn fill(load: &Load, writes: u64, target: &Target<'_>) -> anyho
     Ok(())
 }
 
-pub(super) async fn open(target: &Target<'_>, clients: usize, work: Work) -> anyhow::Result<Vec<Vec<ConfmanClient>>> {
-    let calls = Calls::new(target.api_key, WRITTEN, work);
+pub(super) async fn open_clients(
+    target: &Target<'_>,
+    clients: usize,
+    work: Workload,
+) -> anyhow::Result<Vec<Vec<ConfmanClient>>> {
+    let calls = RequestGenerator::new(target.api_key, DIRECT_NAMESPACE, work);
     let mut opened = Vec::with_capacity(clients);
-    for nodes in spread(clients, target.http.len()) {
+    for nodes in assign_nodes(clients, target.http.len()) {
         let mut client = Vec::with_capacity(nodes.len());
         for node in nodes {
             client.push(ConfmanClient::open(&target.http[node], calls.clone()).await?);
@@ -56,12 +65,12 @@ pub(super) async fn open(target: &Target<'_>, clients: usize, work: Work) -> any
 }
 
 /// As [`open`], with as many connections to each node as the clients of etcd share.
-pub(super) async fn open_sharing(
+pub(super) async fn open_http2_clients(
     target: &Target<'_>,
     clients: usize,
-    work: Work,
-) -> anyhow::Result<Vec<Vec<SharingClient>>> {
-    let calls = Calls::new(target.api_key, WRITTEN, work);
+    work: Workload,
+) -> anyhow::Result<Vec<Vec<Http2Client>>> {
+    let calls = RequestGenerator::new(target.api_key, DIRECT_NAMESPACE, work);
     let mut connections = Vec::new();
     for address in target.http {
         let mut to_node = Vec::with_capacity(etcd::CONNECTIONS);
@@ -71,18 +80,22 @@ pub(super) async fn open_sharing(
         connections.push(to_node);
     }
     let nodes = target.http.len();
-    let client = |(number, of_client): (usize, Vec<usize>)| {
-        let connection = |node: usize| SharingClient {
+    let client = |(number, client_nodes): (usize, Vec<usize>)| {
+        let connection = |node: usize| Http2Client {
             connection: connections[node][number / nodes % etcd::CONNECTIONS].clone(),
             calls: calls.clone(),
         };
-        of_client.into_iter().map(connection).collect()
+        client_nodes.into_iter().map(connection).collect()
     };
-    Ok(spread(clients, nodes).into_iter().enumerate().map(client).collect())
+    Ok(assign_nodes(clients, nodes)
+        .into_iter()
+        .enumerate()
+        .map(client)
+        .collect())
 }
 
 pub(super) async fn open_publishers(
-    load: &Load,
+    load: &LoadOptions,
     target: &Target<'_>,
     tokens: &[String; 2],
     clients: usize,
@@ -100,9 +113,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn few_clients_call_every_node_and_many_one_each() {
-        assert_eq!(spread(1, 3), [[0, 1, 2]]);
-        assert_eq!(spread(4, 3), [[0], [1], [2], [0]]);
-        assert_eq!(spread(1, 1), [[0]]);
+    fn assign_nodes_covers_every_node() {
+        assert_eq!(assign_nodes(1, 3), [[0, 1, 2]]);
+        assert_eq!(assign_nodes(4, 3), [[0], [1], [2], [0]]);
+        assert_eq!(assign_nodes(1, 1), [[0]]);
     }
 }

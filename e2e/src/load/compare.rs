@@ -7,25 +7,26 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 
-use super::clients::{fill, open, open_publishers, open_sharing, spread};
-use super::drive::{Client, Measured, Plan, drive};
+use super::clients::{assign_nodes, fill, open_clients, open_http2_clients, open_publishers};
+use super::drive::{Client, Measurement, Plan, drive};
 use super::etcd::{self, LocalEtcd};
-use super::ground::WRITTEN;
-use super::http::{Calls, ConfmanClient, Operation};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+use super::namespaces::DIRECT_NAMESPACE;
 use super::report::{self, Memory, Report, Row};
-use super::{Work, bare};
+use super::{Workload, bare};
+pub use crate::compat::load_compare::*;
 use crate::harness::nodes::{self, LocalNodes};
-use crate::harness::people::{AUTHOR, People, REVIEWER};
-use crate::harness::processes::{Process, Resident};
+use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
+use crate::harness::processes::{MemoryUsage, Process};
 
 const WARM_UP: Duration = Duration::from_secs(1);
-const MOST_OPERATIONS: u64 = 5_000_000;
+const MAX_OPERATIONS: u64 = 5_000_000;
 /// Clients that write every key once before anything is measured.
-pub(super) const FILLERS: usize = 256;
+pub(super) const FILL_CLIENTS: usize = 256;
 
 /// The bounds of a run.
 #[derive(Clone, Debug, Args)]
-pub struct Load {
+pub struct LoadOptions {
     /// Numbers of clients, one load each; without it each operation has its own.
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub clients: Vec<u16>,
@@ -48,7 +49,7 @@ pub struct Load {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub rate: Option<u32>,
     /// The etcd program.
-    #[arg(long, default_value_os_t = etcd::default_program())]
+    #[arg(long, default_value_os_t = etcd::default_binary())]
     pub etcd: PathBuf,
 }
 
@@ -78,7 +79,7 @@ pub const TASKS: [Task; 7] = [
     Task::Publish(&[256]),
 ];
 
-impl fmt::Display for Load {
+impl fmt::Display for LoadOptions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             seconds,
@@ -95,9 +96,9 @@ impl fmt::Display for Load {
     }
 }
 
-impl Load {
-    pub(super) fn work(&self, operation: Operation) -> Work {
-        Work {
+impl LoadOptions {
+    pub(super) fn work(&self, operation: Operation) -> Workload {
+        Workload {
             operation,
             keys: self.keys,
             value_bytes: usize::try_from(self.value_bytes).unwrap_or(usize::MAX),
@@ -109,20 +110,24 @@ impl Load {
             clients,
             warm_up: WARM_UP,
             duration: Duration::from_secs(self.seconds),
-            most_operations: MOST_OPERATIONS,
+            most_operations: MAX_OPERATIONS,
             rate: self.rate,
         }
     }
 
-    fn clients(&self, usual: &'static [u16]) -> impl Iterator<Item = usize> {
-        let chosen: &[u16] = if self.clients.is_empty() { usual } else { &self.clients };
+    fn client_counts(&self, default_clients: &'static [u16]) -> impl Iterator<Item = usize> {
+        let chosen: &[u16] = if self.clients.is_empty() {
+            default_clients
+        } else {
+            &self.clients
+        };
         chosen.iter().copied().map(usize::from)
     }
 }
 
 /// Writes one key after the other, `writes` times in all.
-pub(super) fn filling(writes: u64) -> Plan {
-    Plan::counted(FILLERS, writes, Duration::from_hours(2))
+pub(super) fn fill_plan(writes: u64) -> Plan {
+    Plan::fixed_count(FILL_CLIENTS, writes, Duration::from_hours(2))
 }
 
 /// Running nodes, and who may do what there.
@@ -132,7 +137,7 @@ pub struct Target<'a> {
     /// An API key of an admin of `/`.
     pub api_key: &'a str,
     /// Who asks for changes and approves them; none for nodes that do not know them.
-    pub people: Option<&'a People>,
+    pub people: Option<&'a TokenIssuer>,
     /// The processes, as far as they are ours.
     pub processes: &'a [Process],
 }
@@ -153,35 +158,35 @@ pub enum System {
 pub struct Findings {
     report: Report,
     sequence: u64,
-    say: fn(&str),
+    progress: fn(&str),
 }
 
 impl Findings {
     /// Nothing yet; `say` is told how far the run is.
-    pub fn new(say: fn(&str)) -> Self {
+    pub fn new(progress: fn(&str)) -> Self {
         Self {
             report: Report::default(),
             sequence: 0,
-            say,
+            progress,
         }
     }
 
     /// Measures `tasks` of one system after the other, as often as `load` says, with data below `folder`.
     pub async fn measure(
         &mut self,
-        load: &Load,
+        load: &LoadOptions,
         tasks: &[Task],
         systems: &[System],
-        folder: &Path,
+        dir: &Path,
     ) -> anyhow::Result<()> {
         for round in 0..load.rounds {
             for system in systems {
                 // Removed at once: the next system must not wait for a disk that is full.
-                let folder = tempfile::tempdir_in(folder).context("create a folder for a round")?;
+                let dir = tempfile::tempdir_in(dir).context("create a folder for a round")?;
                 let measured = match system {
-                    System::Confman => self.measure_own(load, tasks, folder.path()).await,
-                    System::Etcd => self.measure_etcd(load, tasks, folder.path()).await,
-                    System::Bare => self.measure_bare(load, folder.path()).await,
+                    System::Confman => self.measure_local_confman(load, tasks, dir.path()).await,
+                    System::Etcd => self.measure_etcd(load, tasks, dir.path()).await,
+                    System::Bare => self.measure_bare(load, dir.path()).await,
                 };
                 measured.with_context(|| format!("round {}", round + 1))?;
             }
@@ -194,17 +199,17 @@ impl Findings {
         &self.report
     }
 
-    async fn measure_own(&mut self, load: &Load, tasks: &[Task], folder: &Path) -> anyhow::Result<()> {
-        let people = People::new();
+    async fn measure_local_confman(&mut self, load: &LoadOptions, tasks: &[Task], dir: &Path) -> anyhow::Result<()> {
+        let issuer = TokenIssuer::new();
         let options = nodes::Options {
-            identity: people.identity()?,
-            ..nodes::Options::new(folder, usize::from(load.nodes))?
+            identity: issuer.identity()?,
+            ..nodes::Options::new(dir, usize::from(load.nodes))?
         };
         let cluster = LocalNodes::start(&options).await?;
         let target = Target {
             http: &cluster.http,
             api_key: &cluster.api_key,
-            people: Some(&people),
+            people: Some(&issuer),
             processes: cluster.processes(),
         };
         self.measure_confman(load, tasks, &target).await?;
@@ -212,30 +217,35 @@ impl Findings {
     }
 
     /// Measures `tasks` on nodes that run.
-    pub async fn measure_confman(&mut self, load: &Load, tasks: &[Task], target: &Target<'_>) -> anyhow::Result<()> {
-        let idle_kib = largest(target.processes, |memory| memory.now_kib);
+    pub async fn measure_confman(
+        &mut self,
+        load: &LoadOptions,
+        tasks: &[Task],
+        target: &Target<'_>,
+    ) -> anyhow::Result<()> {
+        let idle_kib = max_memory_kib(target.processes, |memory| memory.now_kib);
         fill(load, load.keys, target).await?;
         for task in tasks.iter().copied() {
             match task {
-                Task::Each(operation, name, usual) => {
-                    for clients in load.clients(usual) {
-                        let opened = open(target, clients, load.work(operation)).await?;
+                Task::Each(operation, name, default_clients) => {
+                    for clients in load.client_counts(default_clients) {
+                        let opened = open_clients(target, clients, load.work(operation)).await?;
                         self.run(report::CONFMAN, name, load.plan(clients), opened).await?;
                     }
                 }
-                Task::OverHttp2(operation, name, usual) => {
-                    for clients in load.clients(usual) {
-                        let opened = open_sharing(target, clients, load.work(operation)).await?;
+                Task::OverHttp2(operation, name, default_clients) => {
+                    for clients in load.client_counts(default_clients) {
+                        let opened = open_http2_clients(target, clients, load.work(operation)).await?;
                         self.run(report::CONFMAN_HTTP2, name, load.plan(clients), opened)
                             .await?;
                     }
                 }
-                Task::Publish(usual) => {
-                    let Some(people) = target.people else {
+                Task::Publish(default_clients) => {
+                    let Some(issuer) = target.people else {
                         continue;
                     };
-                    let tokens = [AUTHOR, REVIEWER].map(|name| people.token(name));
-                    for clients in load.clients(usual) {
+                    let tokens = [AUTHOR, REVIEWER].map(|name| issuer.token(name));
+                    for clients in load.client_counts(default_clients) {
                         let opened = open_publishers(load, target, &tokens, clients).await?;
                         let name = "submit, approve, publish";
                         self.run(report::CONFMAN, name, load.plan(clients), opened).await?;
@@ -243,8 +253,8 @@ impl Findings {
                 }
             }
         }
-        let peak_kib = largest(target.processes, |memory| memory.peak_kib);
-        self.report.remember_memory(Memory {
+        let peak_kib = max_memory_kib(target.processes, |memory| memory.peak_kib);
+        self.report.record_memory(Memory {
             system: report::CONFMAN,
             idle_kib,
             loaded_kib: peak_kib,
@@ -252,31 +262,35 @@ impl Findings {
         Ok(())
     }
 
-    async fn measure_etcd(&mut self, load: &Load, tasks: &[Task], folder: &Path) -> anyhow::Result<()> {
+    async fn measure_etcd(&mut self, load: &LoadOptions, tasks: &[Task], dir: &Path) -> anyhow::Result<()> {
         let nodes = usize::from(load.nodes);
-        let cluster = LocalEtcd::start(&load.etcd, folder, nodes).await?;
-        let idle_kib = largest(cluster.processes(), |memory| memory.now_kib);
+        let cluster = LocalEtcd::start(&load.etcd, dir, nodes).await?;
+        let idle_kib = max_memory_kib(cluster.processes(), |memory| memory.now_kib);
         let open = |clients: usize, operation| -> Vec<Vec<_>> {
-            let connect = |(client, of_client): (usize, Vec<usize>)| {
+            let connect = |(client, client_nodes): (usize, Vec<usize>)| {
                 // The connections go to one node after the other; clients of a node share those to it.
                 let connection = |node| cluster.client(client / nodes * nodes + node, load.work(operation));
-                of_client.into_iter().map(connection).collect()
+                client_nodes.into_iter().map(connection).collect()
             };
-            spread(clients, nodes).into_iter().enumerate().map(connect).collect()
+            assign_nodes(clients, nodes)
+                .into_iter()
+                .enumerate()
+                .map(connect)
+                .collect()
         };
-        let fillers = open(FILLERS, Operation::Put);
-        drive(filling(load.keys), fillers, 0).await.context("fill etcd")?;
+        let fillers = open(FILL_CLIENTS, Operation::Put);
+        drive(fill_plan(load.keys), fillers, 0).await.context("fill etcd")?;
         for task in tasks.iter().copied() {
-            let Task::Each(operation, name, usual) = task else {
+            let Task::Each(operation, name, default_clients) = task else {
                 continue;
             };
-            for clients in load.clients(usual) {
+            for clients in load.client_counts(default_clients) {
                 let opened = open(clients, operation);
                 self.run(report::ETCD, name, load.plan(clients), opened).await?;
             }
         }
-        let peak_kib = largest(cluster.processes(), |memory| memory.peak_kib);
-        self.report.remember_memory(Memory {
+        let peak_kib = max_memory_kib(cluster.processes(), |memory| memory.peak_kib);
+        self.report.record_memory(Memory {
             system: report::ETCD,
             idle_kib,
             loaded_kib: peak_kib,
@@ -284,15 +298,15 @@ impl Findings {
         Ok(())
     }
 
-    async fn measure_bare(&mut self, load: &Load, folder: &Path) -> anyhow::Result<()> {
-        let Task::Each(operation, _, usual) = STALE_READS else {
+    async fn measure_bare(&mut self, load: &LoadOptions, dir: &Path) -> anyhow::Result<()> {
+        let Task::Each(operation, _, default_clients) = STALE_READS else {
             return Ok(());
         };
-        let (address, _server) = bare::start(load.work(operation).value_bytes, folder).await?;
-        for clients in load.clients(usual) {
+        let (address, _server) = bare::start(load.work(operation).value_bytes, dir).await?;
+        for clients in load.client_counts(default_clients) {
             let mut opened = Vec::new();
             for _ in 0..clients {
-                let calls = Calls::new("", WRITTEN, load.work(operation));
+                let calls = RequestGenerator::new("", DIRECT_NAMESPACE, load.work(operation));
                 opened.push(ConfmanClient::open(&address, calls).await?);
             }
             self.run(report::BARE, "get", load.plan(clients), opened).await?;
@@ -307,13 +321,13 @@ impl Findings {
         plan: Plan,
         clients: Vec<C>,
     ) -> anyhow::Result<()> {
-        self.sequence += MOST_OPERATIONS;
+        self.sequence += MAX_OPERATIONS;
         let count = plan.clients;
-        let measured: Measured = drive(plan, clients, self.sequence)
+        let measured: Measurement = drive(plan, clients, self.sequence)
             .await
             .with_context(|| format!("{system}: {operation} with {count} clients"))?;
         let speed = measured.per_second();
-        (self.say)(&format!("{system}: {operation} with {count} clients: {speed:.0}/s\n"));
+        (self.progress)(&format!("{system}: {operation} with {count} clients: {speed:.0}/s\n"));
         self.report.add(Row {
             system,
             operation,
@@ -324,6 +338,6 @@ impl Findings {
 }
 
 /// Of the process that has most.
-pub fn largest(processes: &[Process], kib: impl Fn(Resident) -> u64) -> u64 {
+pub fn max_memory_kib(processes: &[Process], kib: impl Fn(MemoryUsage) -> u64) -> u64 {
     processes.iter().map(|process| kib(process.memory())).max().unwrap_or(0)
 }

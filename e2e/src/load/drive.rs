@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
 
-use crate::harness::processes::own_processor_time;
+pub use crate::compat::load_drive::*;
+use crate::harness::processes::own_cpu_time;
 
 /// How much load, and for how long at most.
 #[derive(Clone, Copy, Debug)]
@@ -28,12 +29,12 @@ pub struct Plan {
 
 impl Plan {
     /// So many operations in a closed loop without a warm-up, within `duration`.
-    pub(super) fn counted(clients: usize, most_operations: u64, duration: Duration) -> Self {
+    pub(super) fn fixed_count(clients: usize, max_operations: u64, duration: Duration) -> Self {
         Self {
             clients,
             warm_up: Duration::ZERO,
             duration,
-            most_operations,
+            most_operations: max_operations,
             rate: None,
         }
     }
@@ -41,7 +42,7 @@ impl Plan {
 
 /// What came of one plan.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct Measurement {
     /// Operations that succeeded in the measured time.
     pub operations: u64,
     /// Operations that failed.
@@ -56,7 +57,7 @@ pub struct Measured {
     pub driver_processor: Duration,
 }
 
-impl Measured {
+impl Measurement {
     /// Successful operations per second.
     pub fn per_second(&self) -> f64 {
         // Counts here are far below 2^52, where a double is exact.
@@ -95,53 +96,53 @@ impl<C: Client> Client for Vec<C> {
 
 /// When operations are due.
 #[derive(Clone, Copy)]
-struct Timetable {
+struct Schedule {
     first_sequence: u64,
     start: Instant,
-    begin: Instant,
+    measure_from: Instant,
     end: Instant,
     rate: Option<u32>,
 }
 
-impl Timetable {
+impl Schedule {
     /// Waits until the operation is due; when that was.
     async fn wait_for(&self, sequence: u64) -> Instant {
         let Some(rate) = self.rate else {
             return Instant::now();
         };
-        let millionths = (sequence - self.first_sequence).saturating_mul(1_000_000) / u64::from(rate.max(1));
-        let due = self.start + Duration::from_micros(millionths);
+        let offset_micros = (sequence - self.first_sequence).saturating_mul(1_000_000) / u64::from(rate.max(1));
+        let due = self.start + Duration::from_micros(offset_micros);
         tokio::time::sleep_until(due.into()).await;
         due
     }
 }
 
 /// Runs `clients` until time or count is used up.
-pub async fn drive<C: Client>(plan: Plan, clients: Vec<C>, first_sequence: u64) -> anyhow::Result<Measured> {
+pub async fn drive<C: Client>(plan: Plan, clients: Vec<C>, first_sequence: u64) -> anyhow::Result<Measurement> {
     let sequence = Arc::new(AtomicU64::new(first_sequence));
     let start = Instant::now();
-    let begin = start + plan.warm_up;
-    let times = Timetable {
+    let measure_from = start + plan.warm_up;
+    let schedule = Schedule {
         first_sequence,
         start,
-        begin,
-        end: begin + plan.duration,
+        measure_from,
+        end: measure_from + plan.duration,
         rate: plan.rate,
     };
     let last_sequence = first_sequence.saturating_add(plan.most_operations);
     let tasks: Vec<_> = clients
         .into_iter()
-        .map(|client| tokio::spawn(run_client(client, Arc::clone(&sequence), last_sequence, times)))
+        .map(|client| tokio::spawn(run_client(client, Arc::clone(&sequence), last_sequence, schedule)))
         .collect();
-    tokio::time::sleep_until(begin.into()).await;
-    let processor_before = own_processor_time();
-    let mut total = empty(plan.duration)?;
+    tokio::time::sleep_until(measure_from.into()).await;
+    let cpu_before = own_cpu_time();
+    let mut total = empty_result(plan.duration)?;
     for task in tasks {
-        let part = task.await.context("a client of the load panicked")??;
-        total.merge(&part)?;
+        let client_result = task.await.context("a client of the load panicked")??;
+        total.merge(&client_result)?;
     }
-    total.elapsed = begin.elapsed().min(plan.duration);
-    total.driver_processor = own_processor_time().saturating_sub(processor_before);
+    total.elapsed = measure_from.elapsed().min(plan.duration);
+    total.driver_processor = own_cpu_time().saturating_sub(cpu_before);
     Ok(total)
 }
 
@@ -149,20 +150,20 @@ async fn run_client<C: Client>(
     mut client: C,
     sequence: Arc<AtomicU64>,
     last_sequence: u64,
-    times: Timetable,
-) -> anyhow::Result<Measured> {
-    let mut measured = empty(Duration::ZERO)?;
+    schedule: Schedule,
+) -> anyhow::Result<Measurement> {
+    let mut measured = empty_result(Duration::ZERO)?;
     loop {
         let number = sequence.fetch_add(1, Ordering::Relaxed);
-        let started = times.wait_for(number).await;
-        if started >= times.end || number >= last_sequence {
+        let started = schedule.wait_for(number).await;
+        if started >= schedule.end || number >= last_sequence {
             return Ok(measured);
         }
-        let answer = client.call(number).await;
-        if started < times.begin {
+        let response = client.call(number).await;
+        if started < schedule.measure_from {
             continue;
         }
-        match answer {
+        match response {
             Ok(()) => {
                 measured.operations += 1;
                 let micros = u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX);
@@ -181,8 +182,8 @@ async fn run_client<C: Client>(
     }
 }
 
-fn empty(elapsed: Duration) -> anyhow::Result<Measured> {
-    Ok(Measured {
+fn empty_result(elapsed: Duration) -> anyhow::Result<Measurement> {
+    Ok(Measurement {
         operations: 0,
         failures: 0,
         first_failure: None,
@@ -207,17 +208,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_loop_ends_at_its_count_and_tells_failures_from_successes() -> anyhow::Result<()> {
-        let plan = Plan::counted(2, 300, Duration::from_mins(1));
+    async fn drive_stops_at_limit_and_counts_failures() -> anyhow::Result<()> {
+        let plan = Plan::fixed_count(2, 300, Duration::from_mins(1));
         let measured = drive(plan, vec![EveryThirdFails, EveryThirdFails], 0).await?;
         assert_eq!((measured.operations, measured.failures), (200, 100));
         assert_eq!(measured.first_failure.as_deref(), Some("three"));
         Ok(())
     }
 
-    struct Slow;
+    struct SlowClient;
 
-    impl Client for Slow {
+    impl Client for SlowClient {
         async fn call(&mut self, _sequence: u64) -> anyhow::Result<()> {
             tokio::time::sleep(Duration::from_millis(20)).await;
             Ok(())
@@ -225,21 +226,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn at_a_fixed_rate_what_waits_for_a_slow_server_counts_as_slow() -> anyhow::Result<()> {
+    async fn fixed_rate_latency_includes_queueing_time() -> anyhow::Result<()> {
         let plan = Plan {
             rate: Some(1_000),
-            ..Plan::counted(1, 10, Duration::from_mins(1))
+            ..Plan::fixed_count(1, 10, Duration::from_mins(1))
         };
-        let measured = drive(plan, vec![Slow], 0).await?;
+        let measured = drive(plan, vec![SlowClient], 0).await?;
         assert_eq!(measured.operations, 10);
         // The last one was due after 9 ms and done after 200 ms.
         assert!(measured.latency_us.max() >= 190_000, "{} µs", measured.latency_us.max());
         Ok(())
     }
 
-    struct Counts(Arc<AtomicU64>);
+    struct CountingClient(Arc<AtomicU64>);
 
-    impl Client for Counts {
+    impl Client for CountingClient {
         async fn call(&mut self, _sequence: u64) -> anyhow::Result<()> {
             self.0.fetch_add(1, Ordering::Relaxed);
             Ok(())
@@ -247,9 +248,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_of_several_connections_uses_them_in_turns() -> anyhow::Result<()> {
+    async fn multi_connection_client_uses_round_robin() -> anyhow::Result<()> {
         let counters: Vec<_> = (0..3).map(|_| Arc::new(AtomicU64::new(0))).collect();
-        let mut client: Vec<_> = counters.iter().map(|counter| Counts(Arc::clone(counter))).collect();
+        let mut client: Vec<_> = counters
+            .iter()
+            .map(|counter| CountingClient(Arc::clone(counter)))
+            .collect();
         for sequence in 0..9 {
             client.call(sequence).await?;
         }

@@ -11,15 +11,16 @@ use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
 
-use super::Work;
+use super::Workload;
 use super::drive::Client;
 use super::http::Operation;
+pub use crate::compat::load_etcd::*;
 use crate::harness::processes::{Process, free_ports};
 
 /// Connections to each etcd process; clients share them, as etcd's own benchmark does.
 pub const CONNECTIONS: usize = 8;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
-const FIRST_WRITE: Work = Work {
+const FIRST_WRITE: Workload = Workload {
     operation: Operation::Put,
     keys: 1,
     value_bytes: 20,
@@ -34,8 +35,8 @@ pub struct LocalEtcd {
 
 impl LocalEtcd {
     /// Starts `count` processes with fsync on, and waits until they accept a write.
-    pub async fn start(program: &Path, folder: &Path, count: usize) -> anyhow::Result<Self> {
-        std::fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
+    pub async fn start(binary: &Path, dir: &Path, count: usize) -> anyhow::Result<Self> {
+        std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
         let ports = free_ports(count * 2)?;
         let urls: Vec<String> = ports.iter().map(|port| format!("http://127.0.0.1:{port}")).collect();
         let (client_urls, peer_urls) = urls.split_at(count);
@@ -46,11 +47,11 @@ impl LocalEtcd {
             .collect();
         let mut processes = Vec::new();
         for (index, (client_url, peer_url)) in client_urls.iter().zip(peer_urls).enumerate() {
-            let mut command = Command::new(program);
+            let mut command = Command::new(binary);
             command
                 .args(["--name", &format!("e{index}")])
                 .arg("--data-dir")
-                .arg(folder.join(format!("data-{index}")))
+                .arg(dir.join(format!("data-{index}")))
                 .args([
                     "--listen-client-urls",
                     client_url,
@@ -65,7 +66,7 @@ impl LocalEtcd {
                 ])
                 .args(["--initial-cluster", &peers.join(","), "--initial-cluster-state", "new"])
                 .args(["--log-level", "error"]);
-            processes.push(Process::start(&format!("etcd-{index}"), &mut command, folder)?);
+            processes.push(Process::start(&format!("etcd-{index}"), &mut command, dir)?);
         }
         let endpoints: Vec<_> = client_urls.iter().cycle().take(count * CONNECTIONS).collect();
         let channels = endpoints
@@ -92,7 +93,7 @@ impl LocalEtcd {
     }
 
     /// Client number `index` of a load.
-    pub fn client(&self, index: usize, work: Work) -> EtcdClient {
+    pub fn client(&self, index: usize, work: Workload) -> EtcdClient {
         EtcdClient {
             grpc: Grpc::new(self.channels[index % self.channels.len()].clone()),
             work,
@@ -107,7 +108,7 @@ impl LocalEtcd {
 }
 
 /// The etcd program among the Kubernetes programs of `e2e/kube`.
-pub fn default_program() -> PathBuf {
+pub fn default_binary() -> PathBuf {
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
     home.join(".cache/confman/kube/bin/etcd")
 }
@@ -116,14 +117,14 @@ pub fn default_program() -> PathBuf {
 #[derive(Debug)]
 pub struct EtcdClient {
     grpc: Grpc<Channel>,
-    work: Work,
+    work: Workload,
     reads_all: bool,
 }
 
 impl EtcdClient {
     /// Reads all keys with each call, as one range.
     #[must_use]
-    pub fn reading_all(self) -> Self {
+    pub fn with_range_reads(self) -> Self {
         Self {
             reads_all: true,
             ..self
@@ -152,7 +153,7 @@ impl Client for EtcdClient {
         };
         let codec = ProstCodec::<RangeRequest, RangeResponse>::default();
         let path = PathAndQuery::from_static("/etcdserverpb.KV/Range");
-        let answer = self
+        let response = self
             .grpc
             .unary(
                 tonic::Request::new(RangeRequest {
@@ -164,7 +165,7 @@ impl Client for EtcdClient {
                 codec,
             )
             .await?;
-        anyhow::ensure!(u64::try_from(answer.get_ref().count) == Ok(count), "etcd lacks a key");
+        anyhow::ensure!(u64::try_from(response.get_ref().count) == Ok(count), "etcd lacks a key");
         Ok(())
     }
 }

@@ -8,28 +8,29 @@ use clap::Args;
 use serde_json::json;
 
 use super::clients::fill;
-use super::compare::{Findings, Load, Target, Task, largest};
+use super::compare::{Findings, LoadOptions, Target, Task, max_memory_kib};
 use super::etcd;
 use super::http::Operation;
 use super::{plot, report};
+pub use crate::compat::load_growth::*;
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::processes::Process;
 
 /// Clients of each load. Fewer would wait for the disk, more for each other.
 const CLIENTS: u16 = 64;
 /// What everything else is compared with.
-const USUAL: Size = Size {
+const BASELINE: Size = Size {
     nodes: 3,
     value_bytes: 256,
     keys: 1_000,
     versions: 0,
 };
 /// Longest wait until the nodes have tidied up what was written.
-const SETTLE: Duration = Duration::from_mins(5);
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(5);
 /// Versions of each key where there is a past.
-const VERSIONS_OF_A_KEY: u64 = 10;
+const VERSIONS_PER_KEY: u64 = 10;
 /// Beyond so many keys, each has more versions.
-const MOST_KEYS_WITH_A_PAST: u64 = 100_000;
+const MAX_KEYS_WITH_HISTORY: u64 = 100_000;
 /// Rounds in which a node with history alternates with a new one. A shared machine changes speed while it is filled.
 const CONTROLLED_ROUNDS: usize = 4;
 const TASKS: [Task; 2] = [
@@ -39,7 +40,7 @@ const TASKS: [Task; 2] = [
 
 /// The sizes to measure.
 #[derive(Clone, Debug, Args)]
-pub struct Growth {
+pub struct GrowthOptions {
     /// Numbers of nodes.
     #[arg(long, value_delimiter = ',', default_value = "1,3,5", value_parser = clap::value_parser!(u8).range(1..=7))]
     nodes: Vec<u8>,
@@ -75,7 +76,7 @@ struct Rates {
 }
 
 impl Rates {
-    fn of(findings: &Findings) -> anyhow::Result<Self> {
+    fn from_findings(findings: &Findings) -> anyhow::Result<Self> {
         let rate = |operation| findings.report().per_second(operation).context("nothing was measured");
         Ok(Self {
             writes: rate("put")?,
@@ -108,30 +109,36 @@ struct Series {
 }
 
 /// What grows, as a file name and as a title, how a size is called, and the sizes.
-type Growing = (&'static str, &'static str, fn(&Size) -> String, Vec<Size>);
+type SeriesSpec = (&'static str, &'static str, fn(&Size) -> String, Vec<Size>);
 
 /// Everything that was measured.
 #[derive(Clone, Debug)]
-pub struct Grown {
+pub struct GrowthReport {
     series: Vec<Series>,
     seconds: u64,
 }
 
 /// Measures every size on nodes of its own, with their data below `folder`; `say` is told how far it is.
-pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::Result<Grown> {
-    let nodes = growth.nodes.iter().map(|nodes| Size { nodes: *nodes, ..USUAL });
+pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> anyhow::Result<GrowthReport> {
+    let nodes = growth.nodes.iter().map(|nodes| Size {
+        nodes: *nodes,
+        ..BASELINE
+    });
     let values = growth.value_bytes.iter().map(|value_bytes| Size {
         value_bytes: *value_bytes,
-        ..USUAL
+        ..BASELINE
     });
-    let keys = growth.keys.iter().map(|keys| Size { keys: *keys, ..USUAL });
+    let keys = growth.keys.iter().map(|keys| Size {
+        keys: *keys,
+        ..BASELINE
+    });
     let versions = growth.versions.iter().map(|versions| Size {
         versions: *versions,
         // Each node has all of it, and one is filled in half the time.
         nodes: 1,
-        ..USUAL
+        ..BASELINE
     });
-    let all: [Growing; 4] = [
+    let all: [SeriesSpec; 4] = [
         ("nodes", "Nodes", |size| size.nodes.to_string(), nodes.collect()),
         (
             "values",
@@ -151,8 +158,8 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
     for (name, title, label, sizes) in all {
         let mut points = Vec::new();
         for size in sizes {
-            say(&format!("{title}: {}\n", label(&size)));
-            points.push(measure_one(size, growth.seconds, folder, say).await?);
+            progress(&format!("{title}: {}\n", label(&size)));
+            points.push(measure_one(size, growth.seconds, dir, progress).await?);
         }
         series.push(Series {
             name,
@@ -161,17 +168,17 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
             points,
         });
     }
-    Ok(Grown {
+    Ok(GrowthReport {
         series,
         seconds: growth.seconds,
     })
 }
 
-async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> anyhow::Result<Point> {
-    let folder = tempfile::tempdir_in(folder).context("create a folder for the nodes")?;
-    let options = |name| nodes::Options::new(&folder.path().join(name), usize::from(size.nodes));
+async fn measure_one(size: Size, seconds: u64, dir: &Path, progress: fn(&str)) -> anyhow::Result<Point> {
+    let dir = tempfile::tempdir_in(dir).context("create a folder for the nodes")?;
+    let options = |name| nodes::Options::new(&dir.path().join(name), usize::from(size.nodes));
     let mut cluster = LocalNodes::start(&options("measured")?).await?;
-    let load = Load {
+    let load = LoadOptions {
         clients: Vec::new(),
         seconds,
         rounds: 1,
@@ -179,32 +186,32 @@ async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> 
         keys: size.keys,
         nodes: size.nodes,
         rate: None,
-        etcd: etcd::default_program(),
+        etcd: etcd::default_binary(),
     };
-    let mut findings = Findings::new(say);
+    let mut findings = Findings::new(progress);
     let mut control = None;
     if size.versions == 0 {
         findings.measure_confman(&load, &TASKS, &target(&cluster)).await?;
     } else {
-        let past = Load {
-            keys: MOST_KEYS_WITH_A_PAST.min(size.versions / VERSIONS_OF_A_KEY),
+        let history_load = LoadOptions {
+            keys: MAX_KEYS_WITH_HISTORY.min(size.versions / VERSIONS_PER_KEY),
             ..load.clone()
         };
-        fill(&past, size.versions, &target(&cluster)).await?;
-        let (new, mut of_new) = (LocalNodes::start(&options("control")?).await?, Findings::new(say));
+        fill(&history_load, size.versions, &target(&cluster)).await?;
+        let (new, mut control_findings) = (LocalNodes::start(&options("control")?).await?, Findings::new(progress));
         for _ in 0..CONTROLLED_ROUNDS {
-            settle(cluster.processes()).await;
-            of_new.measure_confman(&load, &TASKS, &target(&new)).await?;
-            settle(new.processes()).await;
+            wait_until_idle(cluster.processes()).await;
+            control_findings.measure_confman(&load, &TASKS, &target(&new)).await?;
+            wait_until_idle(new.processes()).await;
             findings.measure_confman(&load, &TASKS, &target(&cluster)).await?;
         }
-        control = Some(Rates::of(&of_new)?);
+        control = Some(Rates::from_findings(&control_findings)?);
     }
     Ok(Point {
         size,
-        rates: Rates::of(&findings)?,
+        rates: Rates::from_findings(&findings)?,
         control,
-        memory_kib: largest(cluster.processes(), |memory| memory.now_kib),
+        memory_kib: max_memory_kib(cluster.processes(), |memory| memory.now_kib),
         restart: cluster.restart(0).await?,
     })
 }
@@ -219,13 +226,13 @@ fn target(cluster: &LocalNodes) -> Target<'_> {
 }
 
 /// Waits until the nodes rest: a database goes on merging its files for a while, which a cluster that has its past for longer does not.
-async fn settle(processes: &[Process]) {
-    let used = || processes.iter().map(Process::processor_time).sum::<Duration>();
+async fn wait_until_idle(processes: &[Process]) {
+    let cpu_time = || processes.iter().map(Process::cpu_time).sum::<Duration>();
     let since = Instant::now();
-    let mut before = used();
-    while since.elapsed() < SETTLE {
+    let mut before = cpu_time();
+    while since.elapsed() < SETTLE_TIMEOUT {
         tokio::time::sleep(Duration::from_secs(2)).await;
-        let now = used();
+        let now = cpu_time();
         if now.saturating_sub(before) < Duration::from_millis(200) {
             return;
         }
@@ -233,13 +240,13 @@ async fn settle(processes: &[Process]) {
     }
 }
 
-impl Grown {
+impl GrowthReport {
     /// A table for each thing that grows.
     pub fn to_markdown(&self) -> String {
         let about = format!(
             "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n\
              Cost is relative to a new node, over {CONTROLLED_ROUNDS} alternating rounds.\n",
-            self.seconds, USUAL.nodes, USUAL.value_bytes, USUAL.keys
+            self.seconds, BASELINE.nodes, BASELINE.value_bytes, BASELINE.keys
         );
         let tables = self.series.iter().map(|series| {
             let cells = |point: &Point| {
@@ -267,7 +274,7 @@ impl Grown {
     }
 
     /// Writes the tables, the figures as JSON, and a chart for each thing that grows.
-    pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
+    pub fn write(&self, dir: &Path) -> anyhow::Result<()> {
         let point = |point: &Point| {
             json!({
                 "nodes": point.size.nodes,
@@ -288,7 +295,7 @@ impl Grown {
             .flat_map(|series| &series.points)
             .map(point)
             .collect();
-        report::write(folder, "growth", &self.to_markdown(), &json!({ "points": points }))?;
+        report::write(dir, "growth", &self.to_markdown(), &json!({ "points": points }))?;
         for series in &self.series {
             let axis: Vec<_> = series.points.iter().map(|point| (series.label)(&point.size)).collect();
             let lines = [
@@ -298,7 +305,7 @@ impl Grown {
                 ),
                 ("reads/s", series.points.iter().map(|point| point.rates.reads).collect()),
             ];
-            let path = folder.join(format!("growth-{}.svg", series.name));
+            let path = dir.join(format!("growth-{}.svg", series.name));
             std::fs::write(&path, plot::chart(series.title, &axis, &lines))
                 .with_context(|| format!("write {}", path.display()))?;
         }

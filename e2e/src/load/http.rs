@@ -1,7 +1,8 @@
 //! The load generator's calls to Confman, and its HTTP/1.1 client.
 
-use super::Work;
+use super::Workload;
 use super::drive::Client;
+pub use crate::compat::load_http::*;
 #[doc(hidden)]
 pub use crate::harness::http::{Connection, connect};
 
@@ -18,17 +19,17 @@ pub enum Operation {
 
 /// The calls of one client: who it is, and what it does to which keys.
 #[derive(Clone, Debug)]
-pub struct Calls {
+pub struct RequestGenerator {
     /// What it logs in with.
     pub api_key: String,
     /// What a key's path begins with.
     path: String,
-    work: Work,
+    work: Workload,
 }
 
-impl Calls {
+impl RequestGenerator {
     /// `work` on keys of `namespace`.
-    pub fn new(api_key: &str, namespace: &str, work: Work) -> Self {
+    pub fn new(api_key: &str, namespace: &str, work: Workload) -> Self {
         Self {
             api_key: api_key.to_owned(),
             path: format!("/api/v1/config{}/", namespace.trim_end_matches('/')),
@@ -37,7 +38,7 @@ impl Calls {
     }
 
     /// Method, path with query, and body of call number `sequence`.
-    pub fn call(&self, sequence: u64) -> (&'static str, String, String) {
+    pub fn request_parts(&self, sequence: u64) -> (&'static str, String, String) {
         let Self { path, work, .. } = self;
         let key = super::key(sequence, work.keys);
         match work.operation {
@@ -52,12 +53,12 @@ impl Calls {
 #[derive(Debug)]
 pub struct ConfmanClient {
     connection: Connection,
-    calls: Calls,
+    calls: RequestGenerator,
 }
 
 impl ConfmanClient {
     /// Connects to the public port of a node.
-    pub async fn open(address: &str, calls: Calls) -> anyhow::Result<Self> {
+    pub async fn open(address: &str, calls: RequestGenerator) -> anyhow::Result<Self> {
         Ok(Self {
             connection: Connection::open(address).await?,
             calls,
@@ -65,7 +66,7 @@ impl ConfmanClient {
     }
 
     fn request(&self, sequence: u64) -> String {
-        let (method, target, body) = self.calls.call(sequence);
+        let (method, target, body) = self.calls.request_parts(sequence);
         let headers = if body.is_empty() {
             "accept: text/plain\r\n".to_owned()
         } else {
@@ -80,12 +81,12 @@ impl Client for ConfmanClient {
     async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
         let request = self.request(sequence);
         let (status, body) = self.connection.send(request.as_bytes()).await?;
-        check(status, body)
+        ensure_success(status, body)
     }
 }
 
 /// Fails unless `status` says that the call has succeeded.
-pub fn check(status: u16, body: &[u8]) -> anyhow::Result<()> {
+pub fn ensure_success(status: u16, body: &[u8]) -> anyhow::Result<()> {
     let text = || String::from_utf8_lossy(body);
     anyhow::ensure!((200..300).contains(&status), "status {status}: {}", text());
     Ok(())

@@ -8,7 +8,8 @@ use hyper::client::conn::http2::{SendRequest, handshake};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 
 use super::drive::Client;
-use super::http::{Calls, check};
+use super::http::{RequestGenerator, ensure_success};
+pub use crate::compat::load_http2::*;
 use crate::harness::http::connect;
 
 /// One connection, which many clients share.
@@ -32,16 +33,16 @@ impl SharedConnection {
 
 /// A Confman client of the load.
 #[derive(Debug)]
-pub struct SharingClient {
+pub struct Http2Client {
     /// What it shares.
     pub connection: SharedConnection,
     /// What it does.
-    pub calls: Calls,
+    pub calls: RequestGenerator,
 }
 
-impl Client for SharingClient {
+impl Client for Http2Client {
     async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
-        let (method, target, body) = self.calls.call(sequence);
+        let (method, target, body) = self.calls.request_parts(sequence);
         let kind = if body.is_empty() { "accept" } else { "content-type" };
         let request = Request::builder()
             .method(method)
@@ -50,9 +51,9 @@ impl Client for SharingClient {
             .header(kind, "text/plain")
             .body(Full::new(Bytes::from(body)))
             .context("make a request")?;
-        let answer = self.connection.sender.send_request(request).await.context("send")?;
-        let status = answer.status().as_u16();
-        let body = answer.into_body().collect().await.context("read the body")?;
-        check(status, &body.to_bytes())
+        let response = self.connection.sender.send_request(request).await.context("send")?;
+        let status = response.status().as_u16();
+        let body = response.into_body().collect().await.context("read the body")?;
+        ensure_success(status, &body.to_bytes())
     }
 }

@@ -9,9 +9,10 @@ use anyhow::Context as _;
 use confman_api::cluster::ClusterStatusView;
 use confman_api::internal::MemberRole;
 
-use super::Work;
-use super::drive::{Client, Measured, Plan, drive};
-use super::http::{Calls, ConfmanClient, Operation};
+use super::Workload;
+use super::drive::{Client, Measurement, Plan, drive};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+pub use crate::compat::load_large_state::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
@@ -21,34 +22,34 @@ const VALUE_BYTES: usize = 256 << 10;
 const WRITERS: usize = 8;
 /// Connections that write all the time, and the keys and bytes that they write.
 const CLIENTS: usize = 64;
-const WORK: Work = Work {
+const WORK: Workload = Workload {
     operation: Operation::Put,
     keys: 1_000,
     value_bytes: 256,
 };
 /// Writing is looked at so often, whether it has to go on.
-const ROUND: Duration = Duration::from_secs(2);
+const ROUND_DURATION: Duration = Duration::from_secs(2);
 /// Snapshots that are taken.
-const SNAPSHOTS: usize = 5;
+const SNAPSHOT_COUNT: usize = 5;
 /// The goals.
-const SNAPSHOT_GOAL: Duration = Duration::from_secs(1);
-const MEMBER_GOAL: Duration = Duration::from_mins(2);
+const MAX_SNAPSHOT_TIME: Duration = Duration::from_secs(1);
+const MAX_JOIN_TIME: Duration = Duration::from_mins(2);
 /// A new member that takes longer than this never comes.
-const PATIENCE: Duration = Duration::from_mins(6);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(6);
 
 /// What was measured.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct LargeStateReport {
     state_bytes: u64,
     rate: u32,
     /// How long each snapshot took.
     snapshots: Vec<Duration>,
     /// Writes meanwhile.
-    beside_snapshots: Measured,
+    writes_during_snapshots: Measurement,
     /// From the start of an empty node until it votes and has everything.
-    member: Duration,
+    join_time: Duration,
     /// Writes meanwhile.
-    beside_member: Measured,
+    writes_during_join: Measurement,
     /// Elections since the state was filled.
     elections: u64,
 }
@@ -57,56 +58,67 @@ pub struct Found {
 ///
 /// # Errors
 /// If a node fails, or the new member does not come.
-pub async fn measure(bytes: u64, rate: u32, folder: &std::path::Path, say: fn(&str)) -> anyhow::Result<Found> {
-    let mut nodes = LocalNodes::start(&Options::new(folder, 3)?).await?;
-    let began = Instant::now();
+pub async fn measure(
+    bytes: u64,
+    rate: u32,
+    dir: &std::path::Path,
+    progress: fn(&str),
+) -> anyhow::Result<LargeStateReport> {
+    let mut nodes = LocalNodes::start(&Options::new(dir, 3)?).await?;
+    let started = Instant::now();
     fill(&nodes, bytes).await.context("fill the state")?;
     let before = status(&nodes, 0).await?;
-    let (leader, follower) = places(&nodes, &before).await?;
+    let (leader, follower) = find_leader_and_follower(&nodes, &before).await?;
     let state_bytes = state_bytes(&before);
-    say(&format!(
+    progress(&format!(
         "{} MiB of state after {:.0} s",
         state_bytes >> 20,
-        began.elapsed().as_secs_f64()
+        started.elapsed().as_secs_f64()
     ));
     let others = nodes.http.iter().enumerate().filter(|(node, _)| *node != follower);
     let survivors: Vec<String> = others.map(|(_, address)| address.clone()).collect();
     let load = (survivors.as_slice(), nodes.api_key.clone(), rate);
-    let (snapshots, beside_snapshots) = beside_writes(&load, async || take_snapshots(&nodes, leader).await).await?;
-    say(&format!("snapshots took {snapshots:.2?}"));
-    let (member, beside_member) = beside_writes(&load, async || replace(&mut nodes, leader, follower).await).await?;
-    say(&format!("the new member was complete after {member:.1?}"));
+    let (snapshots, writes_during_snapshots) =
+        with_background_writes(&load, async || take_snapshots(&nodes, leader).await).await?;
+    progress(&format!("snapshots took {snapshots:.2?}"));
+    let (join_time, writes_during_join) =
+        with_background_writes(&load, async || replace_member(&mut nodes, leader, follower).await).await?;
+    progress(&format!("the new member was complete after {join_time:.1?}"));
     let after = status(&nodes, leader).await?;
-    Ok(Found {
+    Ok(LargeStateReport {
         state_bytes,
         rate,
         snapshots,
-        beside_snapshots,
-        member,
-        beside_member,
+        writes_during_snapshots,
+        join_time,
+        writes_during_join,
         elections: after.term - before.term,
     })
 }
 
-impl Found {
+impl LargeStateReport {
     /// Fails when a goal was missed.
     ///
     /// # Errors
     /// Says which.
-    pub fn verdict(&self) -> anyhow::Result<()> {
+    pub fn check_goals(&self) -> anyhow::Result<()> {
         let slowest = self.snapshots.iter().max().context("no snapshot was taken")?;
-        anyhow::ensure!(*slowest <= SNAPSHOT_GOAL, "a snapshot took {slowest:.2?}");
-        anyhow::ensure!(self.member <= MEMBER_GOAL, "the new member took {:.1?}", self.member);
+        anyhow::ensure!(*slowest <= MAX_SNAPSHOT_TIME, "a snapshot took {slowest:.2?}");
+        anyhow::ensure!(
+            self.join_time <= MAX_JOIN_TIME,
+            "the new member took {:.1?}",
+            self.join_time
+        );
         anyhow::ensure!(self.elections == 0, "{} elections", self.elections);
-        let failed = self.beside_snapshots.failures + self.beside_member.failures;
+        let failed = self.writes_during_snapshots.failures + self.writes_during_join.failures;
         anyhow::ensure!(failed == 0, "{failed} writes failed");
         Ok(())
     }
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for LargeStateReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let writes = |measured: &Measured| {
+        let writes = |measured: &Measurement| {
             let at = |quantile| Duration::from_micros(measured.latency_us.value_at_quantile(quantile));
             format!(
                 "{:.0} of {} writes/s meanwhile, p50 {:.1?}, p99 {:.1?}, longest {:.1?}, {} failed{}",
@@ -127,13 +139,13 @@ impl fmt::Display for Found {
             formatter,
             "snapshots:  {:.2?}; {}",
             self.snapshots,
-            writes(&self.beside_snapshots)
+            writes(&self.writes_during_snapshots)
         )?;
         writeln!(
             formatter,
             "new member: {:.1?}; {}",
-            self.member,
-            writes(&self.beside_member)
+            self.join_time,
+            writes(&self.writes_during_join)
         )?;
         writeln!(formatter, "elections:  {}", self.elections)
     }
@@ -151,16 +163,16 @@ impl Client for Filler {
             "PUT /api/v1/config/filler-{sequence} HTTP/1.1\r\nhost: confman\r\nx-api-key: {}\r\ncontent-type: \
              text/plain\r\ncontent-length: {VALUE_BYTES}\r\n\r\n{}",
             self.api_key,
-            noise(sequence)
+            random_text(sequence)
         );
-        let (status, answer) = self.connection.send(request.as_bytes()).await?;
-        anyhow::ensure!(status == 200, "status {status}: {}", String::from_utf8_lossy(answer));
+        let (status, response) = self.connection.send(request.as_bytes()).await?;
+        anyhow::ensure!(status == 200, "status {status}: {}", String::from_utf8_lossy(response));
         Ok(())
     }
 }
 
 /// Text that looks random, and is the same for the same number.
-fn noise(seed: u64) -> String {
+fn random_text(seed: u64) -> String {
     let mut state = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     let letters = (0..VALUE_BYTES).map(|_| {
         state ^= state << 13;
@@ -182,7 +194,7 @@ async fn fill(nodes: &LocalNodes, bytes: u64) -> anyhow::Result<()> {
                 api_key: nodes.api_key.clone(),
             });
         }
-        let plan = Plan::counted(WRITERS, 128, PATIENCE);
+        let plan = Plan::fixed_count(WRITERS, 128, WAIT_TIMEOUT);
         let filled = drive(plan, clients, written).await?;
         let failure = filled.first_failure.unwrap_or_default();
         anyhow::ensure!(filled.failures == 0, "{} writes failed: {failure}", filled.failures);
@@ -192,33 +204,33 @@ async fn fill(nodes: &LocalNodes, bytes: u64) -> anyhow::Result<()> {
 }
 
 /// Addresses that are written to, the API key, and writes a second.
-type Load<'a> = (&'a [String], String, u32);
+type BackgroundLoad<'a> = (&'a [String], String, u32);
 
 /// Does `work` while writes go on; what came of both.
-async fn beside_writes<T>(
-    (addresses, api_key, rate): &Load<'_>,
+async fn with_background_writes<T>(
+    (addresses, api_key, rate): &BackgroundLoad<'_>,
     work: impl AsyncFnOnce() -> anyhow::Result<T>,
-) -> anyhow::Result<(T, Measured)> {
+) -> anyhow::Result<(T, Measurement)> {
     let is_done = AtomicBool::new(false);
     let working = async {
         // The writes are at their pace by then.
-        tokio::time::sleep(ROUND).await;
+        tokio::time::sleep(ROUND_DURATION).await;
         let done = work().await;
         is_done.store(true, Ordering::Relaxed);
         done
     };
     let writing = async {
-        let mut total: Option<Measured> = None;
+        let mut total: Option<Measurement> = None;
         let mut sequence = 0;
         while !is_done.load(Ordering::Relaxed) {
             let mut clients = Vec::new();
             for number in 0..CLIENTS {
                 let address = &addresses[number % addresses.len()];
-                clients.push(ConfmanClient::open(address, Calls::new(api_key, "/", WORK)).await?);
+                clients.push(ConfmanClient::open(address, RequestGenerator::new(api_key, "/", WORK)).await?);
             }
             let plan = Plan {
                 rate: Some(*rate),
-                ..Plan::counted(CLIENTS, u64::MAX, ROUND)
+                ..Plan::fixed_count(CLIENTS, u64::MAX, ROUND_DURATION)
             };
             let round = drive(plan, clients, sequence).await?;
             sequence += round.operations + round.failures;
@@ -236,27 +248,27 @@ async fn beside_writes<T>(
 /// Takes snapshots of the leader, with writes in between.
 async fn take_snapshots(nodes: &LocalNodes, leader: usize) -> anyhow::Result<Vec<Duration>> {
     let mut taken = Vec::new();
-    for _ in 0..SNAPSHOTS {
-        tokio::time::sleep(ROUND / 2).await;
+    for _ in 0..SNAPSHOT_COUNT {
+        tokio::time::sleep(ROUND_DURATION / 2).await;
         let request = format!(
             "POST /api/v1/admin/snapshot HTTP/1.1\r\nhost: confman\r\nx-api-key: {}\r\ncontent-length: 0\r\n\r\n",
             nodes.api_key
         );
         let mut connection = Connection::open(&nodes.http[leader]).await?;
-        let began = Instant::now();
-        let (status, answer) = connection.send(request.as_bytes()).await?;
-        let answer = String::from_utf8_lossy(answer);
-        anyhow::ensure!(status == 200, "the snapshot: status {status}: {answer}");
-        taken.push(began.elapsed());
+        let started = Instant::now();
+        let (status, response) = connection.send(request.as_bytes()).await?;
+        let response = String::from_utf8_lossy(response);
+        anyhow::ensure!(status == 200, "the snapshot: status {status}: {response}");
+        taken.push(started.elapsed());
     }
     Ok(taken)
 }
 
 /// Empties the volume of `node`; how long it is until it votes again and lacks nothing.
-async fn replace(nodes: &mut LocalNodes, leader: usize, node: usize) -> anyhow::Result<Duration> {
+async fn replace_member(nodes: &mut LocalNodes, leader: usize, node: usize) -> anyhow::Result<Duration> {
     let before = status(nodes, node).await?.node_id;
-    nodes.empty(node)?;
-    let began = Instant::now();
+    nodes.wipe_and_restart(node)?;
+    let started = Instant::now();
     loop {
         nodes.expect_running()?;
         let now = status(nodes, leader).await?;
@@ -266,17 +278,17 @@ async fn replace(nodes: &mut LocalNodes, leader: usize, node: usize) -> anyhow::
         });
         if now.members.len() == 3
             && voters.count() == 3
-            && crate::harness::nodes::is_ready(&nodes.http[node]).await.is_ok()
+            && crate::harness::nodes::check_ready(&nodes.http[node]).await.is_ok()
         {
-            return Ok(began.elapsed());
+            return Ok(started.elapsed());
         }
-        anyhow::ensure!(began.elapsed() < PATIENCE, "the new member is not there: {now:?}");
+        anyhow::ensure!(started.elapsed() < WAIT_TIMEOUT, "the new member is not there: {now:?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
 
 /// The node that leads, and one that does not.
-async fn places(nodes: &LocalNodes, cluster: &ClusterStatusView) -> anyhow::Result<(usize, usize)> {
+async fn find_leader_and_follower(nodes: &LocalNodes, cluster: &ClusterStatusView) -> anyhow::Result<(usize, usize)> {
     for node in 0..nodes.http.len() {
         if cluster.leader == Some(status(nodes, node).await?.node_id) {
             return Ok((node, (node + 1) % nodes.http.len()));
@@ -294,6 +306,6 @@ fn state_bytes(cluster: &ClusterStatusView) -> u64 {
 
 async fn status(nodes: &LocalNodes, node: usize) -> anyhow::Result<ClusterStatusView> {
     let address = &nodes.http[node];
-    let answer = crate::harness::http::get(address, &nodes.api_key, "/api/v1/admin/status").await?;
-    serde_json::from_value(answer).context("read the status")
+    let response = crate::harness::http::get(address, &nodes.api_key, "/api/v1/admin/status").await?;
+    serde_json::from_value(response).context("read the status")
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 
 use super::drive::{Plan, drive};
-use super::http::{Calls, ConfmanClient, Operation};
-use super::{Work, application};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+use super::{Workload, application};
 use crate::harness::nodes::{LocalNodes, Options};
 
 const WRITERS: usize = 64;
@@ -44,12 +44,12 @@ impl Cgroup {
     }
 
     /// Writes a script to `folder` that runs `program` in it.
-    fn wrap(&self, program: &Path, folder: &Path) -> anyhow::Result<PathBuf> {
-        std::fs::create_dir_all(folder)?;
+    fn wrap(&self, binary: &Path, dir: &Path) -> anyhow::Result<PathBuf> {
+        std::fs::create_dir_all(dir)?;
         // Through links, so that no path needs quoting.
-        std::os::unix::fs::symlink(program, folder.join("program"))?;
-        std::os::unix::fs::symlink(&self.0, folder.join("cgroup"))?;
-        let script = folder.join("limited");
+        std::os::unix::fs::symlink(binary, dir.join("program"))?;
+        std::os::unix::fs::symlink(&self.0, dir.join("cgroup"))?;
+        let script = dir.join("limited");
         std::fs::write(
             &script,
             "#!/bin/sh -e\necho $$ >\"${0%/*}/cgroup/cgroup.procs\"\nexec \"${0%/*}/program\" \"$@\"\n",
@@ -67,19 +67,19 @@ impl Drop for Cgroup {
 }
 
 /// 64 clients write 1 MiB values for 15 s, spread over `nodes` nodes; a single node may run under a cgroup limit.
-pub async fn measure(folder: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow::Result<String> {
-    let mut options = Options::new(folder, nodes)?;
+pub async fn measure(dir: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow::Result<String> {
+    let mut options = Options::new(dir, nodes)?;
     let cgroup = limit_mib.map(Cgroup::new).transpose()?;
     if let Some(cgroup) = &cgroup {
-        options.program = cgroup.wrap(&options.program, folder)?;
+        options.program = cgroup.wrap(&options.program, dir)?;
     }
     let mut cluster = LocalNodes::start(&options).await?;
     application::fill(&cluster, "/shop", 3).await?;
     let calls = |namespace, operation, keys| {
-        Calls::new(
+        RequestGenerator::new(
             &cluster.api_key,
             namespace,
-            Work {
+            Workload {
                 operation,
                 keys,
                 value_bytes: 1 << 20,

@@ -8,24 +8,25 @@ use confman_api::listing::Pagination;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::Work;
+use super::Workload;
 use super::drive::{Plan, drive};
-use super::http::{Calls, ConfmanClient, Operation};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+pub use crate::compat::load_pages::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
 /// Clients that fill the namespace.
 const WRITERS: usize = 256;
 /// Longest time for filling it.
-const PATIENCE: Duration = Duration::from_mins(10);
+const FILL_TIMEOUT: Duration = Duration::from_mins(10);
 /// How often all pages are walked, once more at the beginning without being measured.
 const WALKS: usize = 5;
 /// Pages at either end of a walk that are compared.
-const END: usize = 10;
+const PAGES_PER_END: usize = 10;
 
 /// What came of it.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct PaginationReport {
     /// Keys of the namespace.
     pub keys: u64,
     /// Pages of one walk.
@@ -36,7 +37,7 @@ pub struct Measured {
     pub last: Duration,
 }
 
-impl fmt::Display for Measured {
+impl fmt::Display for PaginationReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             keys,
@@ -48,7 +49,7 @@ impl fmt::Display for Measured {
         writeln!(formatter, "{keys} keys on {pages} pages, walked {WALKS} times")?;
         writeln!(
             formatter,
-            "median of the first {END} pages {first:?}, of the last {END} {last:?}: {ratio:.2} times as long"
+            "median of the first {PAGES_PER_END} pages {first:?}, of the last {PAGES_PER_END} {last:?}: {ratio:.2} times as long"
         )
     }
 }
@@ -61,7 +62,7 @@ struct Page {
 }
 
 /// Starts a node, fills the namespace `/` with `keys` keys, and walks its pages of `limit` items.
-pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Result<Measured> {
+pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Result<PaginationReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?;
     fill(address, &nodes.api_key, keys)
@@ -70,15 +71,18 @@ pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Resu
     let mut connection = Connection::open(address).await?;
     let mut walk = async || walk(&mut connection, &nodes.api_key, keys, limit).await;
     let pages = walk().await?.len();
-    anyhow::ensure!(pages >= 2 * END, "{pages} pages are too few to compare their ends");
+    anyhow::ensure!(
+        pages >= 2 * PAGES_PER_END,
+        "{pages} pages are too few to compare their ends"
+    );
     let (mut first, mut last) = (Vec::new(), Vec::new());
     for _ in 0..WALKS {
         let times = walk().await?;
-        first.extend_from_slice(&times[..END]);
+        first.extend_from_slice(&times[..PAGES_PER_END]);
         // The very last page may hold fewer keys than the others.
-        last.extend_from_slice(&times[pages - 1 - END..pages - 1]);
+        last.extend_from_slice(&times[pages - 1 - PAGES_PER_END..pages - 1]);
     }
-    Ok(Measured {
+    Ok(PaginationReport {
         keys,
         pages,
         first: median(first),
@@ -87,16 +91,16 @@ pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Resu
 }
 
 async fn fill(address: &str, api_key: &str, keys: u64) -> anyhow::Result<()> {
-    let work = Work {
+    let work = Workload {
         operation: Operation::Put,
         keys,
         value_bytes: 256,
     };
     let mut clients = Vec::new();
     for _ in 0..WRITERS {
-        clients.push(ConfmanClient::open(address, Calls::new(api_key, "/", work)).await?);
+        clients.push(ConfmanClient::open(address, RequestGenerator::new(api_key, "/", work)).await?);
     }
-    let filled = drive(Plan::counted(WRITERS, keys, PATIENCE), clients, 0).await?;
+    let filled = drive(Plan::fixed_count(WRITERS, keys, FILL_TIMEOUT), clients, 0).await?;
     let first = filled.first_failure.unwrap_or_default();
     anyhow::ensure!(
         filled.operations == keys,
@@ -112,9 +116,9 @@ async fn walk(connection: &mut Connection, api_key: &str, keys: u64, limit: usiz
     let mut query = format!("?limit={limit}");
     loop {
         let request = format!("GET /api/v1/config{query} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n\r\n");
-        let began = Instant::now();
+        let started = Instant::now();
         let (status, body) = connection.send(request.as_bytes()).await?;
-        times.push(began.elapsed());
+        times.push(started.elapsed());
         anyhow::ensure!(status == 200, "status {status}: {}", String::from_utf8_lossy(body));
         let page: Page = serde_json::from_slice(body).context("read a page")?;
         items += page.items.len();

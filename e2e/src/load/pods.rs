@@ -8,18 +8,19 @@ use anyhow::Context as _;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::application::{self, DOTENV, ServiceAccount, VALUE_BYTES, get};
+use super::application::{self, ACCEPT_DOTENV, ServiceAccount, VALUE_BYTES, get_request};
 use super::drive::Client as _;
-use super::http::check;
+use super::http::ensure_success;
+pub use crate::compat::load_pods::*;
 use crate::harness::http::{self, Connection};
 use crate::harness::nodes::{LocalNodes, Options};
 
 const KEYS: u64 = 300;
-const PATIENCE: Duration = Duration::from_mins(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A cluster with the application, the path of its view, and a token for each pod.
-async fn prepare(folder: &Path, nodes: usize, pods: usize) -> anyhow::Result<(LocalNodes, String, Vec<String>)> {
-    let nodes = LocalNodes::start(&Options::new(folder, nodes)?).await?;
+async fn prepare(dir: &Path, nodes: usize, pods: usize) -> anyhow::Result<(LocalNodes, String, Vec<String>)> {
+    let nodes = LocalNodes::start(&Options::new(dir, nodes)?).await?;
     let account = ServiceAccount::trusted_by(&nodes).await?;
     let app = application::fill(&nodes, "/shop", KEYS).await?;
     let tokens = (0..pods).map(|pod| account.token(pod)).collect::<anyhow::Result<_>>()?;
@@ -33,19 +34,22 @@ async fn connect(pod: usize, address: &str) -> anyhow::Result<Connection> {
 }
 
 /// Waits for every pod, and says how long after `began` the last was served and how many failed.
-async fn outcome(pods: JoinSet<anyhow::Result<(Instant, Connection)>>, began: Instant) -> anyhow::Result<String> {
-    let ended = timeout(PATIENCE, pods.join_all())
+async fn summarise_pods(
+    pods: JoinSet<anyhow::Result<(Instant, Connection)>>,
+    started: Instant,
+) -> anyhow::Result<String> {
+    let results = timeout(RESPONSE_TIMEOUT, pods.join_all())
         .await
         .context("some pods got no answer")?;
-    let last = ended.iter().flatten().map(|(at, _)| *at).max().unwrap_or(began);
-    let errors: Vec<_> = ended.iter().filter_map(|pod| pod.as_ref().err()).collect();
+    let last = results.iter().flatten().map(|(at, _)| *at).max().unwrap_or(started);
+    let errors: Vec<_> = results.iter().filter_map(|pod| pod.as_ref().err()).collect();
     let first = errors
         .first()
         .map(|error| format!(" (first: {error:#})"))
         .unwrap_or_default();
     Ok(format!(
         "{:.2} s, {} errors{first}",
-        last.duration_since(began).as_secs_f64(),
+        last.duration_since(started).as_secs_f64(),
         errors.len()
     ))
 }
@@ -61,23 +65,26 @@ fn peak_mib(nodes: &LocalNodes) -> u64 {
 }
 
 /// `count` pods read their view from `nodes` nodes at once, without retrying, and keep their connections.
-pub async fn start(folder: &Path, nodes: usize, count: usize) -> anyhow::Result<String> {
-    let (cluster, view, tokens) = prepare(folder, nodes, count).await?;
+pub async fn measure_startup(dir: &Path, nodes: usize, count: usize) -> anyhow::Result<String> {
+    let (cluster, view, tokens) = prepare(dir, nodes, count).await?;
     let term = async || {
         let status = http::get(&cluster.http[0], &cluster.api_key, "/api/v1/admin/status").await?;
         status["term"].as_u64().context("the status has no term")
     };
-    let (before, began, mut pods) = (term().await?, Instant::now(), JoinSet::new());
+    let (before, started, mut pods) = (term().await?, Instant::now(), JoinSet::new());
     for (pod, token) in tokens.iter().enumerate() {
-        let (address, request) = (cluster.http[pod % nodes].clone(), get(&view, token, DOTENV));
+        let (address, request) = (
+            cluster.http[pod % nodes].clone(),
+            get_request(&view, token, ACCEPT_DOTENV),
+        );
         pods.spawn(async move {
             let mut connection = connect(pod, &address).await?;
             let (status, body) = connection.send(request.as_bytes()).await?;
-            check(status, body)?;
+            ensure_success(status, body)?;
             Ok((Instant::now(), connection))
         });
     }
-    let outcome = outcome(pods, began).await?;
+    let outcome = summarise_pods(pods, started).await?;
     let (elections, peak) = (term().await? - before, peak_mib(&cluster));
     cluster.stop()?;
     Ok(format!(
@@ -86,30 +93,32 @@ pub async fn start(folder: &Path, nodes: usize, count: usize) -> anyhow::Result<
 }
 
 /// `count` pods long-poll their view on one node, and a value changes.
-pub async fn follow(folder: &Path, count: usize) -> anyhow::Result<String> {
+pub async fn measure_long_polls(dir: &Path, count: usize) -> anyhow::Result<String> {
     const SEQUENCE: u64 = 987_654_321;
-    let (cluster, view, tokens) = prepare(folder, 1, count).await?;
+    let (cluster, view, tokens) = prepare(dir, 1, count).await?;
     let mut pods = JoinSet::new();
     for (pod, token) in tokens.iter().enumerate() {
         let mut connection = connect(pod, &cluster.http[0]).await?;
-        let (status, body) = connection.send(get(&view, token, DOTENV).as_bytes()).await?;
-        check(status, body)?;
+        let (status, body) = connection
+            .send(get_request(&view, token, ACCEPT_DOTENV).as_bytes())
+            .await?;
+        ensure_success(status, body)?;
         let index = connection.header("confman-index").context("the view has no index")?;
-        let poll = get(&format!("{view}?wait=60s&index={index}"), token, DOTENV);
+        let poll = get_request(&format!("{view}?wait=60s&index={index}"), token, ACCEPT_DOTENV);
         pods.spawn(async move {
             let (status, body) = connection.send(poll.as_bytes()).await?;
-            check(status, body)?;
-            let has_it = String::from_utf8_lossy(body).contains(&super::value(SEQUENCE, VALUE_BYTES));
-            anyhow::ensure!(has_it, "the view lacks the new value");
+            ensure_success(status, body)?;
+            let has_new_value = String::from_utf8_lossy(body).contains(&super::value(SEQUENCE, VALUE_BYTES));
+            anyhow::ensure!(has_new_value, "the view lacks the new value");
             Ok((Instant::now(), connection))
         });
     }
     // A poll that is still on its way is answered at once, which only counts against the node.
-    let mut writer = application::writer(&cluster, "/shop/team/app", KEYS).await?;
+    let mut writer = application::open_writer(&cluster, "/shop/team/app", KEYS).await?;
     let idle = cluster.processes()[0].memory().now_kib >> 10;
-    let began = Instant::now();
+    let started = Instant::now();
     writer.call(SEQUENCE).await?;
-    let outcome = outcome(pods, began).await?;
+    let outcome = summarise_pods(pods, started).await?;
     Ok(format!(
         "| {count} long polls on one node get the new view | {outcome} | {} MiB; {idle} MiB while waiting |\n",
         peak_mib(&cluster)

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::drive::Client;
-use super::ground::{REVIEWED, ask};
+use super::namespaces::{REVIEWED_NAMESPACE, send_expecting};
 use crate::harness::http::{Connection, post};
 
 /// Two people who work on one key, which is theirs alone: nobody else's change supersedes theirs.
@@ -12,16 +12,16 @@ use crate::harness::http::{Connection, post};
 pub struct PublishClient {
     connection: Connection,
     /// Header line of who asks.
-    asks: String,
+    author_header: String,
     /// Header line of who approves.
-    approves: String,
+    reviewer_header: String,
     key: String,
     value_bytes: usize,
 }
 
 /// What is needed of a publish request.
 #[derive(Debug, Deserialize)]
-pub(super) struct Request {
+pub(super) struct PublishResponse {
     pub(super) id: String,
     pub(super) digest: String,
     state: String,
@@ -37,8 +37,8 @@ impl PublishClient {
     ) -> anyhow::Result<Self> {
         Ok(Self {
             connection: Connection::open(address).await?,
-            asks: format!("authorization: Bearer {author}"),
-            approves: format!("authorization: Bearer {reviewer}"),
+            author_header: format!("authorization: Bearer {author}"),
+            reviewer_header: format!("authorization: Bearer {reviewer}"),
             key: format!("key-{number:06}"),
             value_bytes,
         })
@@ -48,12 +48,12 @@ impl PublishClient {
 impl Client for PublishClient {
     async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
         let value = super::value(sequence, self.value_bytes);
-        let change = json!({ "namespace": REVIEWED, "key": self.key, "text": value });
-        let request = post("/api/v1/publish-requests", &self.asks, &change);
-        let asked: Request = ask(&mut self.connection, &request, 201).await?;
-        let path = format!("/api/v1/publish-requests/{}/approve", asked.id);
-        let request = post(&path, &self.approves, &json!({ "digest": asked.digest }));
-        let approved: Request = ask(&mut self.connection, &request, 200).await?;
+        let change = json!({ "namespace": REVIEWED_NAMESPACE, "key": self.key, "text": value });
+        let request = post("/api/v1/publish-requests", &self.author_header, &change);
+        let submitted: PublishResponse = send_expecting(&mut self.connection, &request, 201).await?;
+        let path = format!("/api/v1/publish-requests/{}/approve", submitted.id);
+        let request = post(&path, &self.reviewer_header, &json!({ "digest": submitted.digest }));
+        let approved: PublishResponse = send_expecting(&mut self.connection, &request, 200).await?;
         anyhow::ensure!(approved.state == "Published", "{} is {}", approved.id, approved.state);
         Ok(())
     }

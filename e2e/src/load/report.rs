@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use super::drive::Measured;
+use super::drive::Measurement;
 
 /// Our nodes, each client with a connection of its own.
 pub const CONFMAN: &str = "confman";
@@ -28,7 +28,7 @@ pub struct Row {
     /// How many clients at once.
     pub clients: usize,
     /// What came of it.
-    pub measured: Measured,
+    pub measured: Measurement,
 }
 
 /// Resident memory of one system's processes.
@@ -52,21 +52,21 @@ pub struct Report {
 impl Report {
     /// Adds `row`, together with an earlier round of the same load.
     pub fn add(&mut self, row: Row) -> anyhow::Result<()> {
-        let same = |known: &&mut Row| {
-            known.system == row.system && known.operation == row.operation && known.clients == row.clients
+        let same = |existing: &&mut Row| {
+            existing.system == row.system && existing.operation == row.operation && existing.clients == row.clients
         };
-        if let Some(known) = self.rows.iter_mut().find(same) {
-            return known.measured.merge(&row.measured);
+        if let Some(existing) = self.rows.iter_mut().find(same) {
+            return existing.measured.merge(&row.measured);
         }
         self.rows.push(row);
         Ok(())
     }
 
     /// Keeps the most that a system took in any round.
-    pub fn remember_memory(&mut self, memory: Memory) {
-        let known = self.memory.entry(memory.system).or_insert(memory);
-        known.idle_kib = known.idle_kib.max(memory.idle_kib);
-        known.loaded_kib = known.loaded_kib.max(memory.loaded_kib);
+    pub fn record_memory(&mut self, memory: Memory) {
+        let existing = self.memory.entry(memory.system).or_insert(memory);
+        existing.idle_kib = existing.idle_kib.max(memory.idle_kib);
+        existing.loaded_kib = existing.loaded_kib.max(memory.loaded_kib);
     }
 
     /// Operations a second of our nodes in the first load of `operation`.
@@ -77,14 +77,14 @@ impl Report {
     }
 
     /// Operations a second of `row` for each one of `system` in the same load.
-    fn beside(&self, row: &Row, system: &str) -> Option<f64> {
+    fn ratio_to(&self, row: &Row, system: &str) -> Option<f64> {
         // The bare server does not know how fresh a read must be.
         let same = |other: &&Row| {
             let same_operation = other.operation == row.operation || row.operation.starts_with("get") && system == BARE;
             other.system == system && other.clients == row.clients && same_operation
         };
-        let is_ours = [CONFMAN, CONFMAN_HTTP2].contains(&row.system);
-        let other = self.rows.iter().find(same).filter(|_| is_ours)?;
+        let is_confman = [CONFMAN, CONFMAN_HTTP2].contains(&row.system);
+        let other = self.rows.iter().find(same).filter(|_| is_confman)?;
         Some(row.measured.per_second() / other.measured.per_second())
     }
 
@@ -112,10 +112,10 @@ impl Report {
                 clients.to_string(),
                 (*system).to_owned(),
                 format!("{:.0}", measured.per_second()),
-                format!("{:.2}", milliseconds(measured, 0.50)),
-                format!("{:.2}", milliseconds(measured, 0.99)),
-                ratio(self.beside(row, ETCD), " ×"),
-                ratio(self.beside(row, BARE).map(|ratio| 100.0 * ratio), " %"),
+                format!("{:.2}", latency_ms(measured, 0.50)),
+                format!("{:.2}", latency_ms(measured, 0.99)),
+                ratio(self.ratio_to(row, ETCD), " ×"),
+                ratio(self.ratio_to(row, BARE).map(|ratio| 100.0 * ratio), " %"),
                 measured.failures.to_string(),
                 format!("{driver:.0}"),
             ]
@@ -164,9 +164,9 @@ impl Report {
                 "operation": row.operation,
                 "clients": row.clients,
                 "perSecond": row.measured.per_second(),
-                "p50Ms": milliseconds(&row.measured, 0.50),
-                "p99Ms": milliseconds(&row.measured, 0.99),
-                "maxMs": milliseconds(&row.measured, 1.0),
+                "p50Ms": latency_ms(&row.measured, 0.50),
+                "p99Ms": latency_ms(&row.measured, 0.99),
+                "maxMs": latency_ms(&row.measured, 1.0),
                 "failures": row.measured.failures,
             })
         };
@@ -179,11 +179,11 @@ impl Report {
 }
 
 /// Writes a report as `folder/name.md` and `folder/name.json`.
-pub fn write(folder: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Result<()> {
-    std::fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
+pub fn write(dir: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Result<()> {
+    std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
     let json = serde_json::to_string_pretty(json).context("write JSON")? + "\n";
     for (extension, text) in [("md", markdown), ("json", json.as_str())] {
-        let path = folder.join(format!("{name}.{extension}"));
+        let path = dir.join(format!("{name}.{extension}"));
         std::fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
     }
     Ok(())
@@ -207,7 +207,7 @@ pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     lines.map(|cells| line(&cells)).collect()
 }
 
-fn milliseconds(measured: &Measured, quantile: f64) -> f64 {
+fn latency_ms(measured: &Measurement, quantile: f64) -> f64 {
     // Latencies end at 60 s, so the microseconds are exact in a double.
     #[expect(clippy::cast_precision_loss, reason = "at most 6 * 10^7")]
     let micros = measured.latency_us.value_at_quantile(quantile) as f64;

@@ -5,18 +5,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::application::{self, DOTENV, Reader, ServiceAccount, VALUE_BYTES, get};
+use super::application::{self, ACCEPT_DOTENV, Reader, ServiceAccount, VALUE_BYTES, get_request};
 use super::drive::{Client, Plan, drive};
 use super::etcd::{self, LocalEtcd};
 use super::http::Operation;
-use super::{Work, bare};
+use super::{Workload, bare};
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
 const CLIENTS: usize = 64;
 const KEYS: u64 = 300;
 const ROUNDS: u32 = 2;
-const JSON: &str = "accept: application/json";
+const ACCEPT_JSON: &str = "accept: application/json";
 const PLAN: Plan = Plan {
     clients: CLIENTS,
     warm_up: Duration::from_secs(1),
@@ -25,13 +25,13 @@ const PLAN: Plan = Plan {
     rate: None,
 };
 
-async fn per_second(clients: Vec<impl Client>) -> anyhow::Result<f64> {
+async fn measure_throughput(clients: Vec<impl Client>) -> anyhow::Result<f64> {
     let measured = drive(PLAN, clients, 0).await?;
     anyhow::ensure!(measured.failures == 0, "a read failed: {:?}", measured.first_failure);
     Ok(measured.per_second())
 }
 
-async fn reads(address: &str, requests: &Arc<[String]>) -> anyhow::Result<f64> {
+async fn measure_reads(address: &str, requests: &Arc<[String]>) -> anyhow::Result<f64> {
     let mut readers = Vec::new();
     for _ in 0..CLIENTS {
         readers.push(Reader {
@@ -39,28 +39,28 @@ async fn reads(address: &str, requests: &Arc<[String]>) -> anyhow::Result<f64> {
             requests: Arc::clone(requests),
         });
     }
-    per_second(readers).await
+    measure_throughput(readers).await
 }
 
-async fn bytes_of(address: &str, request: &str) -> anyhow::Result<usize> {
+async fn response_size(address: &str, request: &str) -> anyhow::Result<usize> {
     Ok(Connection::open(address).await?.send(request.as_bytes()).await?.1.len())
 }
 
 /// Measures one node and one etcd below `folder`, in alternating rounds, and returns a Markdown table.
-pub async fn measure(folder: &Path) -> anyhow::Result<String> {
-    let nodes = LocalNodes::start(&Options::new(folder, 1)?).await?;
+pub async fn measure(dir: &Path) -> anyhow::Result<String> {
+    let nodes = LocalNodes::start(&Options::new(dir, 1)?).await?;
     let token = ServiceAccount::trusted_by(&nodes).await?.token(0)?;
     let (app, large) = (
         application::fill(&nodes, "/shop", KEYS).await?,
         application::fill(&nodes, "/large", KEYS * 10).await?,
     );
     let many: Vec<_> = (0..1_000).map(|number| format!("{app}/{number}")).collect();
-    application::create(&nodes, &many).await?;
-    let view = |path: &str, headers| get(&format!("/api/v1/effective{path}"), &token, headers);
+    application::create_namespaces(&nodes, &many).await?;
+    let view = |path: &str, headers| get_request(&format!("/api/v1/effective{path}"), &token, headers);
     let whole = format!("{app}?limit=1000");
-    let (node, json) = (nodes.http[0].as_str(), view(&whole, JSON));
-    let (bare, _server) = bare::start(bytes_of(node, &json).await?, folder).await?;
-    let one_key = get(
+    let (node, json) = (nodes.http[0].as_str(), view(&whole, ACCEPT_JSON));
+    let (bare, _server) = bare::start(response_size(node, &json).await?, dir).await?;
+    let one_key = get_request(
         &format!("/api/v1/config/shop/{}", super::key(0, KEYS)),
         &token,
         "accept: text/plain",
@@ -68,14 +68,19 @@ pub async fn measure(folder: &Path) -> anyhow::Result<String> {
     // Name, server, requests, and the row that it is compared with.
     let rows: [(&str, &str, Arc<[String]>, usize); 7] = [
         ("One key", node, [one_key].into(), 0),
-        ("View as dotenv", node, [view(&app, DOTENV)].into(), 0),
+        ("View as dotenv", node, [view(&app, ACCEPT_DOTENV)].into(), 0),
         (
             "1,000 different views as dotenv",
             node,
-            many.iter().map(|path| view(path, DOTENV)).collect(),
+            many.iter().map(|path| view(path, ACCEPT_DOTENV)).collect(),
             0,
         ),
-        ("View of 3,000 keys as dotenv", node, [view(&large, DOTENV)].into(), 0),
+        (
+            "View of 3,000 keys as dotenv",
+            node,
+            [view(&large, ACCEPT_DOTENV)].into(),
+            0,
+        ),
         (
             "Bare axum sending as many bytes as JSON",
             &bare,
@@ -90,26 +95,26 @@ pub async fn measure(folder: &Path) -> anyhow::Result<String> {
             4,
         ),
     ];
-    let etcd = LocalEtcd::start(&etcd::default_program(), &folder.join("etcd"), 1).await?;
-    let work = |operation| Work {
+    let etcd = LocalEtcd::start(&etcd::default_binary(), &dir.join("etcd"), 1).await?;
+    let work = |operation| Workload {
         operation,
         keys: KEYS,
         value_bytes: VALUE_BYTES,
     };
     drive(
-        Plan::counted(1, KEYS, Duration::from_mins(1)),
+        Plan::fixed_count(1, KEYS, Duration::from_mins(1)),
         vec![etcd.client(0, work(Operation::Put))],
         0,
     )
     .await?;
 
-    let (mut rates, mut of_etcd) = ([0.0; 7], 0.0);
+    let (mut rates, mut etcd_rate) = ([0.0; 7], 0.0);
     for _ in 0..ROUNDS {
         for ((_, address, requests, _), rate) in rows.iter().zip(&mut rates) {
-            *rate += reads(address, requests).await? / f64::from(ROUNDS);
+            *rate += measure_reads(address, requests).await? / f64::from(ROUNDS);
         }
-        let clients = (0..CLIENTS).map(|index| etcd.client(index, work(Operation::GetStale)).reading_all());
-        of_etcd += per_second(clients.collect()).await? / f64::from(ROUNDS);
+        let clients = (0..CLIENTS).map(|index| etcd.client(index, work(Operation::GetStale)).with_range_reads());
+        etcd_rate += measure_throughput(clients.collect()).await? / f64::from(ROUNDS);
     }
     let mut table = "| Read | Bytes | Per second | Ratio |\n|---|---|---|---|\n".to_owned();
     for (index, (name, address, requests, base)) in rows.iter().enumerate() {
@@ -119,19 +124,19 @@ pub async fn measure(folder: &Path) -> anyhow::Result<String> {
             (false, _) => format!(
                 "{:.0}% of bare axum, {:.1}× etcd",
                 100.0 * rates[index] / rates[*base],
-                rates[index] / of_etcd
+                rates[index] / etcd_rate
             ),
         };
         writeln!(
             table,
             "| {name} | {} | {:.0} | {ratio} |",
-            bytes_of(address, &requests[0]).await?,
+            response_size(address, &requests[0]).await?,
             rates[index]
         )?;
     }
     writeln!(
         table,
-        "| etcd, serializable range read of the same keys | | {of_etcd:.0} | |"
+        "| etcd, serializable range read of the same keys | | {etcd_rate:.0} | |"
     )?;
     nodes.stop()?;
     Ok(table)

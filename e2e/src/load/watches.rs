@@ -11,16 +11,17 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::Work;
+use super::Workload;
 use super::drive::Client as _;
-use super::http::{Calls, ConfmanClient, Operation};
+use super::http::{ConfmanClient, Operation, RequestGenerator};
+pub use crate::compat::load_watches::*;
 use crate::harness::nodes::{LocalNodes, Options};
 
 /// Watches that are opened at the same time.
-const OPENING: usize = 64;
+const MAX_CONCURRENT_OPENS: usize = 64;
 /// Longest wait for all watches to be open, or for a write to have reached all.
-const PATIENCE: Duration = Duration::from_mins(2);
-const WRITES: Work = Work {
+const WATCH_TIMEOUT: Duration = Duration::from_mins(2);
+const WRITES: Workload = Workload {
     operation: Operation::Put,
     keys: 1_000,
     value_bytes: 256,
@@ -28,7 +29,7 @@ const WRITES: Work = Work {
 
 /// What came of it.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct WatchReport {
     /// Watches.
     pub count: usize,
     /// Resident memory of the node before and after, in KiB.
@@ -37,7 +38,7 @@ pub struct Measured {
     pub reached_all: Vec<Duration>,
 }
 
-impl fmt::Display for Measured {
+impl fmt::Display for WatchReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (before, after) = self.memory_kib;
         let grown = after.saturating_sub(before);
@@ -60,39 +61,39 @@ impl fmt::Display for Measured {
 }
 
 /// Starts a node, opens `count` watches of everything, and writes `writes` times.
-pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::Result<Measured> {
+pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::Result<WatchReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?.clone();
-    let mut client = ConfmanClient::open(&address, Calls::new(&nodes.api_key, "/", WRITES)).await?;
+    let mut client = ConfmanClient::open(&address, RequestGenerator::new(&nodes.api_key, "/", WRITES)).await?;
     // What the first write of a node allocates is not the watches'.
     for sequence in 0..100 {
         client.call(sequence).await.context("warm up")?;
     }
     let memory = || nodes.processes().first().map_or(0, |node| node.memory().now_kib);
     let before = memory();
-    let (sender, mut hears) = mpsc::unbounded_channel();
-    let places = Arc::new(Semaphore::new(OPENING));
+    let (sender, mut events) = mpsc::unbounded_channel();
+    let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_OPENS));
     let mut watches = JoinSet::new();
     for number in 0..count {
         let key = nodes.watch_keys[number % nodes.watch_keys.len()].clone();
-        watches.spawn(watch(address.clone(), key, sender.clone(), Arc::clone(&places)));
+        watches.spawn(watch(address.clone(), key, sender.clone(), Arc::clone(&permits)));
     }
     drop(sender);
-    wait_for(&mut hears, &mut watches, count)
+    wait_for_all_watches(&mut events, &mut watches, count)
         .await
         .context("open the watches")?;
     let after = memory();
     let mut reached_all = Vec::new();
     for sequence in 0..writes {
-        let began = Instant::now();
+        let started = Instant::now();
         let sequence = u64::try_from(sequence).context("a small number")?;
         client.call(1_000 + sequence).await.context("write")?;
-        let last = wait_for(&mut hears, &mut watches, count)
+        let last = wait_for_all_watches(&mut events, &mut watches, count)
             .await
             .context("reach the watches")?;
-        reached_all.push(last.duration_since(began));
+        reached_all.push(last.duration_since(started));
     }
-    Ok(Measured {
+    Ok(WatchReport {
         count,
         memory_kib: (before, after),
         reached_all,
@@ -100,8 +101,8 @@ pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::
 }
 
 /// Waits until every watch has heard something; when the last one did.
-async fn wait_for(
-    hears: &mut mpsc::UnboundedReceiver<Instant>,
+async fn wait_for_all_watches(
+    events: &mut mpsc::UnboundedReceiver<Instant>,
     watches: &mut JoinSet<anyhow::Result<()>>,
     count: usize,
 ) -> anyhow::Result<Instant> {
@@ -110,7 +111,7 @@ async fn wait_for(
     let all = async {
         while missing > 0 {
             tokio::select! {
-                moment = hears.recv() => {
+                moment = events.recv() => {
                     last = last.max(moment.context("every watch has ended")?);
                     missing -= 1;
                 }
@@ -119,11 +120,11 @@ async fn wait_for(
         }
         anyhow::Ok(())
     };
-    let waited = timeout(PATIENCE, all).await;
+    let waited = timeout(WATCH_TIMEOUT, all).await;
     waited.with_context(|| {
         format!(
             "{missing} of {count} watches heard nothing for {} s",
-            PATIENCE.as_secs()
+            WATCH_TIMEOUT.as_secs()
         )
     })??;
     Ok(last)
@@ -133,14 +134,14 @@ async fn wait_for(
 async fn watch(
     address: String,
     api_key: String,
-    heard: mpsc::UnboundedSender<Instant>,
-    places: Arc<Semaphore>,
+    events: mpsc::UnboundedSender<Instant>,
+    permits: Arc<Semaphore>,
 ) -> anyhow::Result<()> {
-    let place = places.acquire_owned().await.context("wait for a turn")?;
+    let permit = permits.acquire_owned().await.context("wait for a turn")?;
     let mut stream = TcpStream::connect(&address).await.context("connect")?;
     let request = format!("GET /api/v1/watch HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n\r\n");
     stream.write_all(request.as_bytes()).await.context("ask to watch")?;
-    let mut opening = Some(place);
+    let mut opening = Some(permit);
     let mut line = Vec::new();
     loop {
         let mut bytes = [0; 512];
@@ -155,7 +156,7 @@ async fn watch(
                 b"event: ready" | b"event: values" => {
                     opening.take();
                     // Whoever listened has gone: the measurement is over.
-                    let _ = heard.send(Instant::now());
+                    let _ = events.send(Instant::now());
                 }
                 line if line.starts_with(b"HTTP/1.1 ") => {
                     anyhow::ensure!(line.starts_with(b"HTTP/1.1 200"), "{}", String::from_utf8_lossy(line));

@@ -3,36 +3,36 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::reading::counted;
-use super::{CLUSTER, NAMESPACE, Stage};
+use super::reading::reader_stats;
+use super::{CLUSTER, DemoContext, NAMESPACE};
 use crate::harness::kubectl::text_at;
 
 /// Changes settings, then the number of nodes to five and back, while every read is answered.
 ///
 /// # Errors
 /// When a change is not carried out, a pod was replaced in vain or not at all, or a read was not answered.
-pub fn change_while_it_is_read(stage: &Stage<'_>) -> anyhow::Result<String> {
-    let before = counted(stage)?;
-    let old = uids(stage, 3)?;
+pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    let before = reader_stats(demo)?;
+    let old = pod_uids(demo, 3)?;
     let settings = r#"{"spec": {"limits": {"loginFailures": 20}}}"#;
     let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", settings];
-    stage.admin(&patch)?;
-    await_members(stage, 3)?;
-    let new = uids(stage, 3)?;
+    demo.run_as_admin(&patch)?;
+    await_members(demo, 3)?;
+    let new = pod_uids(demo, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
     anyhow::ensure!(is_replaced, "the pods were {old:?} and are {new:?}");
-    let replaced = counted(stage)?.answered_since(before)?;
+    let replaced = reader_stats(demo)?.successful_reads_since(before)?;
 
     for count in [5, 3] {
         let replicas = format!("--replicas={count}");
-        stage.admin(&["scale", "confmancluster", CLUSTER, &replicas])?;
-        await_members(stage, count)?;
+        demo.run_as_admin(&["scale", "confmancluster", CLUSTER, &replicas])?;
+        await_members(demo, count)?;
     }
     anyhow::ensure!(
-        uids(stage, 3)? == new,
+        pod_uids(demo, 3)? == new,
         "a pod was replaced because others came and went"
     );
-    let reads = counted(stage)?.answered_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!(
         "every pod replaced, five nodes, three again; meanwhile all {reads} reads were answered, {replaced} of them while pods \
          were replaced"
@@ -40,8 +40,8 @@ pub fn change_while_it_is_read(stage: &Stage<'_>) -> anyhow::Result<String> {
 }
 
 /// Waits until the cluster is ready as it should be, with `count` members.
-pub(super) fn await_members(stage: &Stage<'_>, count: usize) -> anyhow::Result<()> {
-    let found = stage.await_condition("confmancluster", CLUSTER, "Ready")?;
+pub(super) fn await_members(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<()> {
+    let found = demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     let members = found.pointer("/status/members").and_then(Value::as_array);
     let members = members.map_or(0, Vec::len);
     anyhow::ensure!(members == count, "{members} members instead of {count}");
@@ -49,9 +49,9 @@ pub(super) fn await_members(stage: &Stage<'_>, count: usize) -> anyhow::Result<(
 }
 
 /// UIDs of the first `count` pods.
-pub(super) fn uids(stage: &Stage<'_>, count: usize) -> anyhow::Result<Vec<String>> {
+pub(super) fn pod_uids(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<Vec<String>> {
     let uid = |ordinal| {
-        let pod = stage.kubectl.get(NAMESPACE, "pod", &format!("{CLUSTER}-{ordinal}"))?;
+        let pod = demo.kubectl.get(NAMESPACE, "pod", &format!("{CLUSTER}-{ordinal}"))?;
         Ok(text_at(&pod.context("a pod is not there")?, "/metadata/uid").to_owned())
     };
     (0..count).map(uid).collect()

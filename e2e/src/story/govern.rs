@@ -1,8 +1,8 @@
 //! Rules are loosened by two: one admin asks, another one agrees.
 
-use super::{CONFIG_NAMESPACE, Stage};
-use crate::harness::console::Look;
-use crate::harness::kubectl::is_true;
+use super::{CONFIG_NAMESPACE, DemoContext};
+use crate::harness::console::PollResult;
+use crate::harness::kubectl::check_condition;
 
 /// An admin of `/` beside whoever installs.
 pub(super) const OTHER_ADMIN: &str = "platform";
@@ -11,7 +11,7 @@ pub(super) const OTHER_ADMIN: &str = "platform";
 ///
 /// # Errors
 /// When it does not wait for them, or they cannot agree.
-pub fn loosen(stage: &Stage<'_>) -> anyhow::Result<String> {
+pub fn loosen_governance(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let newcomer = r#"[{"op": "add", "path": "/spec/roles/editor/-", "value": "user:erin"}]"#;
     let patch = [
         "patch",
@@ -21,32 +21,32 @@ pub fn loosen(stage: &Stage<'_>) -> anyhow::Result<String> {
         "-p",
         newcomer,
     ];
-    stage.admin(&patch)?;
-    stage.await_condition("confignamespace", CONFIG_NAMESPACE, "GovernancePending")?;
-    approve_namespace(stage, CONFIG_NAMESPACE)?;
+    demo.run_as_admin(&patch)?;
+    demo.await_condition("confignamespace", CONFIG_NAMESPACE, "GovernancePending")?;
+    approve_namespace(demo, CONFIG_NAMESPACE)?;
     Ok(format!("{OTHER_ADMIN} has agreed to one more editor"))
 }
 
 /// Waits until a new `ConfigNamespace` is ready. The other admin approves its roles if the cluster asks for that, which depends
 /// on the version that the cluster was created with.
-pub(super) fn await_new_namespace(stage: &Stage<'_>, name: &str) -> anyhow::Result<()> {
-    let is_pending = stage.wait_for("confignamespace", name, |object| {
-        Ok(match is_true(object, "GovernancePending") {
-            Look::Found(()) => Look::Found(true),
-            Look::NotYet(_) => is_true(object, "Ready").map(|()| false),
+pub(super) fn await_new_namespace(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<()> {
+    let is_pending = demo.wait_for("confignamespace", name, |object| {
+        Ok(match check_condition(object, "GovernancePending") {
+            PollResult::Found(()) => PollResult::Found(true),
+            PollResult::NotYet(_) => check_condition(object, "Ready").map(|()| false),
         })
     })?;
     if is_pending {
-        approve_namespace(stage, name)?;
-        stage.await_condition("confignamespace", name, "Ready")?;
+        approve_namespace(demo, name)?;
+        demo.await_condition("confignamespace", name, "Ready")?;
     }
     Ok(())
 }
 
-fn approve_namespace(stage: &Stage<'_>, name: &str) -> anyhow::Result<()> {
+fn approve_namespace(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<()> {
     let approve = ["confman", "approve", &format!("namespace/{name}")];
-    let line = stage.kubectl.typed(Some(OTHER_ADMIN), &approve);
-    let printed = stage.kubectl.agree(stage.console, &line)?;
+    let line = demo.kubectl.format_command(Some(OTHER_ADMIN), &approve);
+    let printed = demo.kubectl.run_confirming_prompts(demo.console, &line)?;
     anyhow::ensure!(printed.contains("its spec is applied"), "{printed}");
     Ok(())
 }

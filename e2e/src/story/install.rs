@@ -6,41 +6,40 @@ use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use super::{CLUSTER, NAMESPACE, PATIENCE, READER_KEY, SAMPLES, SYSTEM, Stage};
-use crate::harness::console::Look;
-use crate::harness::helm::{CONFMAN, Helm, KINDS};
-use crate::harness::images::{IMAGES, Replacement, pushed, subject, tagged};
+use super::{CLUSTER, DemoContext, NAMESPACE, READER_KEY_SECRET, SAMPLES, STEP_TIMEOUT, SYSTEM_NAMESPACE};
+use crate::harness::console::PollResult;
+use crate::harness::helm::{CONFMAN_CHART, CRDS_CHART, Helm};
+use crate::harness::images::{IMAGES, Replacement, pushed_image_replacements, role_subject, tag_with_digest};
 use crate::harness::kubectl::text_at;
 use crate::harness::kubernetes::Origin;
-use crate::harness::processes::beside_this_program;
+use crate::harness::processes::workspace_binary;
 
 /// Every `ConfigNamespace` of the samples.
 const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];
 
 /// Makes and loads the images; where others were pushed, remembers what they are called, and who installs.
-pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    match stage.kubernetes.origin {
+pub(super) fn load_images(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    match demo.kubernetes.origin {
         Origin::Local | Origin::Kind => {
-            stage.replacements.clear();
+            demo.replacements.clear();
             for image in IMAGES {
-                let program = match &stage.released {
+                let binary = match &demo.released {
                     Some((_, directory)) if image.program != "reader" => directory.join(image.program),
-                    _ => beside_this_program(image.program)?,
+                    _ => workspace_binary(image.program)?,
                 };
-                let reference = tagged(image.reference, &program)?;
-                stage.kubernetes.load_image(stage.console, &reference, &program)?;
-                stage.replacements.push((image.reference.to_owned(), reference));
+                let reference = tag_with_digest(image.reference, &binary)?;
+                demo.kubernetes.load_image(demo.console, &reference, &binary)?;
+                demo.replacements.push((image.reference.to_owned(), reference));
             }
         }
         Origin::Current => {
-            stage.replacements = pushed(|name| std::env::var(name).ok())?;
+            demo.replacements = pushed_image_replacements(|name| std::env::var(name).ok())?;
             let whoami = ["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"];
-            let installer = stage.admin(&whoami)?;
-            stage
-                .replacements
-                .push(("user:admin".to_owned(), subject(installer.trim())));
-            for (_, used) in &stage.replacements {
-                stage.console.note(&format!("  used: {used}"));
+            let installer = demo.run_as_admin(&whoami)?;
+            demo.replacements
+                .push(("user:admin".to_owned(), role_subject(installer.trim())));
+            for (_, used) in &demo.replacements {
+                demo.console.note(&format!("  used: {used}"));
             }
         }
     }
@@ -48,131 +47,134 @@ pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 }
 
 /// The image of the nodes, once it is loaded.
-pub(super) fn node_image(stage: &Stage<'_>) -> anyhow::Result<String> {
-    let (repository, tag) = tagged_as(&stage.replacements, "localhost/confman-node")?;
+pub(super) fn node_image(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    let (repository, tag) = image_repository_and_tag(&demo.replacements, "localhost/confman-node")?;
     Ok(format!("{repository}:{tag}"))
 }
 
 /// Installs everything that comes once for each Kubernetes, and asks whether it works.
-pub(super) fn install_operator(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let (console, helm) = (stage.console, Helm::of(&stage.kubectl));
-    stage
-        .kubectl
-        .briefly(console, &["apply", "-f", "manifests/namespace.yaml"])?;
-    let operator = tagged_as(&stage.replacements, "localhost/confman-operator")?;
+pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    let (console, helm) = (demo.console, Helm::for_kubectl(&demo.kubectl));
+    demo.kubectl
+        .run_hiding_output(console, &["apply", "-f", "manifests/namespace.yaml"])?;
+    let operator = image_repository_and_tag(&demo.replacements, "localhost/confman-operator")?;
     let set = format!("image.repository={},image.tag={}", operator.0, operator.1);
-    let set = if stage.runs_first_release() {
+    let set = if demo.runs_first_release() {
         set
     } else {
-        format!("{set},nodeImage={}", node_image(stage)?)
+        format!("{set},nodeImage={}", node_image(demo)?)
     };
-    let [kinds, confman] = &match &stage.released {
+    let [crds, confman] = &match &demo.released {
         Some((release, _)) => release.charts(),
-        None => [KINDS, CONFMAN].map(str::to_owned),
+        None => [CRDS_CHART, CONFMAN_CHART].map(str::to_owned),
     };
-    let kinds = ["upgrade", "--install", "confman-crds", kinds, "-n", SYSTEM];
-    helm.briefly(console, &kinds)?;
+    let crds = ["upgrade", "--install", "confman-crds", crds, "-n", SYSTEM_NAMESPACE];
+    helm.run_hiding_output(console, &crds)?;
     let confman = [
         "upgrade",
         "--install",
         "confman",
         confman,
         "-n",
-        SYSTEM,
+        SYSTEM_NAMESPACE,
         "--wait",
         "--set",
         &set,
     ];
-    helm.briefly(console, &confman)?;
-    helm.briefly(console, &["test", "confman", "-n", SYSTEM])?;
+    helm.run_hiding_output(console, &confman)?;
+    helm.run_hiding_output(console, &["test", "confman", "-n", SYSTEM_NAMESPACE])?;
     Ok("the chart's own test says that admission and operator work".to_owned())
 }
 
 /// Repository and tag of the image that is used for the one named `name`.
-fn tagged_as<'a>(replacements: &'a [Replacement], name: &str) -> anyhow::Result<(&'a str, &'a str)> {
+fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> anyhow::Result<(&'a str, &'a str)> {
     let used = replacements.iter().find(|(reference, _)| reference.starts_with(name));
     let (_, used) = used.with_context(|| format!("no image was made for {name}"))?;
     used.rsplit_once(':').with_context(|| format!("{used} has no tag"))
 }
 
 /// Makes the reader's API key, applies the samples, and waits until the cluster serves and has every namespace.
-pub(super) fn declare(stage: &mut Stage<'_>) -> anyhow::Result<String> {
+pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let namespace = ["apply", "-f", "manifests/samples/namespace.yaml"];
-    stage.kubectl.briefly(stage.console, &namespace)?;
-    make_api_key(stage)?;
-    if stage.runs_first_release() {
-        let key = api_key(stage)?;
-        stage.kubectl.variables.push(("CONFMAN_API_KEY", key));
+    demo.kubectl.run_hiding_output(demo.console, &namespace)?;
+    create_api_key(demo)?;
+    if demo.runs_first_release() {
+        let key = reader_api_key(demo)?;
+        demo.kubectl.variables.push(("CONFMAN_API_KEY", key));
     }
-    let samples = stage.manifest(SAMPLES)?;
-    let (console, kubectl) = (stage.console, &stage.kubectl);
+    let samples = demo.prepare_manifest(SAMPLES)?;
+    let (console, kubectl) = (demo.console, &demo.kubectl);
     // The Service of admission may answer a moment later than its pods do.
-    console.wait_for("admission", PATIENCE, || {
-        let applied = kubectl.briefly(console, &["apply", "-f", &samples]);
+    console.wait_for("admission", STEP_TIMEOUT, || {
+        let applied = kubectl.run_hiding_output(console, &["apply", "-f", &samples]);
         match applied {
-            Err(error) if error.to_string().contains("failed calling webhook") => Ok(Look::NotYet(error.to_string())),
-            other => other.map(Look::Found),
+            Err(error) if error.to_string().contains("failed calling webhook") => {
+                Ok(PollResult::NotYet(error.to_string()))
+            }
+            other => other.map(PollResult::Found),
         }
     })?;
-    await_ready(stage)?;
-    stage.leader = await_leader(stage, None)?;
-    stage.admin(&["confman", "status"])?;
-    if stage.released.is_none() {
-        stage.admin(&["confman", "doctor"])?;
+    await_ready(demo)?;
+    demo.leader = await_leader(demo, None)?;
+    demo.run_as_admin(&["confman", "status"])?;
+    if demo.released.is_none() {
+        demo.run_as_admin(&["confman", "doctor"])?;
     }
-    Ok(format!("three nodes are ready, {} leads", stage.leader))
+    Ok(format!("three nodes are ready, {} leads", demo.leader))
 }
 
 /// Waits until the cluster serves and has every namespace of the samples.
-pub(super) fn await_ready(stage: &Stage<'_>) -> anyhow::Result<()> {
-    stage.await_condition("confmancluster", CLUSTER, "Ready")?;
+pub(super) fn await_ready(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     for name in CONFIG_NAMESPACES {
-        stage.await_condition("confignamespace", name, "Ready")?;
+        demo.await_condition("confignamespace", name, "Ready")?;
     }
     Ok(())
 }
 
 /// The nodes get the digest of a new API key, the pod that reads gets the key; nobody else sees it.
-fn make_api_key(stage: &Stage<'_>) -> anyhow::Result<()> {
-    if stage.kubectl.get(NAMESPACE, "secret", READER_KEY)?.is_some() {
+fn create_api_key(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    if demo.kubectl.get(NAMESPACE, "secret", READER_KEY_SECRET)?.is_some() {
         return Ok(());
     }
-    stage.console.command("confman-node keys generate --environment demo");
-    let output = Command::new(beside_this_program("confman-node")?)
+    demo.console.command("confman-node keys generate --environment demo");
+    let output = Command::new(workspace_binary("confman-node")?)
         .args(["keys", "generate", "--environment", "demo"])
         .output()
         .context("run confman-node")?;
     let printed = String::from_utf8(output.stdout).context("read what confman-node printed")?;
-    let folder = tempfile::tempdir().context("make room for the key")?;
+    let dir = tempfile::tempdir().context("make room for the key")?;
     // Not as an argument, which everybody on this machine can read.
-    for (secret, entry, begin) in [("demo-api-keys", "reader", "file:"), (READER_KEY, "api-key", "key:")] {
-        let content = printed.lines().find_map(|line| line.strip_prefix(begin));
-        let content = content.with_context(|| format!("confman-node printed no line {begin}"))?;
-        let path = folder.path().join(entry);
+    for (secret, entry, prefix) in [
+        ("demo-api-keys", "reader", "file:"),
+        (READER_KEY_SECRET, "api-key", "key:"),
+    ] {
+        let content = printed.lines().find_map(|line| line.strip_prefix(prefix));
+        let content = content.with_context(|| format!("confman-node printed no line {prefix}"))?;
+        let path = dir.path().join(entry);
         std::fs::write(&path, content.trim()).with_context(|| format!("write {}", path.display()))?;
         let from_file = format!("--from-file={}", path.display());
-        stage
-            .kubectl
-            .briefly(stage.console, &["create", "secret", "generic", secret, &from_file])?;
+        demo.kubectl
+            .run_hiding_output(demo.console, &["create", "secret", "generic", secret, &from_file])?;
     }
     Ok(())
 }
 
 /// The key by which the nodes know the pod that reads.
-pub(super) fn api_key(stage: &Stage<'_>) -> anyhow::Result<String> {
-    let secret = stage.kubectl.get(NAMESPACE, "secret", READER_KEY)?;
+pub(super) fn reader_api_key(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    let secret = demo.kubectl.get(NAMESPACE, "secret", READER_KEY_SECRET)?;
     let secret = secret.context("the reader has no API key")?;
     let bytes = STANDARD.decode(text_at(&secret, "/data/api-key"))?;
     String::from_utf8(bytes).context("an API key is text")
 }
 
 /// Waits until the operator sees a pod lead that is not `gone`.
-pub(super) fn await_leader(stage: &Stage<'_>, gone: Option<&str>) -> anyhow::Result<String> {
-    stage.wait_for("confmancluster", CLUSTER, |cluster| {
+pub(super) fn await_leader(demo: &DemoContext<'_>, previous: Option<&str>) -> anyhow::Result<String> {
+    demo.wait_for("confmancluster", CLUSTER, |cluster| {
         Ok(match text_at(cluster, "/status/leader") {
-            "" => Look::NotYet("no leader yet".to_owned()),
-            leader if Some(leader) == gone => Look::NotYet(format!("the status still names {leader}")),
-            leader => Look::Found(leader.to_owned()),
+            "" => PollResult::NotYet("no leader yet".to_owned()),
+            leader if Some(leader) == previous => PollResult::NotYet(format!("the status still names {leader}")),
+            leader => PollResult::Found(leader.to_owned()),
         })
     })
 }

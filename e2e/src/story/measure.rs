@@ -6,53 +6,53 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 
-use super::install::api_key;
-use super::publish::{approval, digest, manifest, review};
-use super::{APPROVER, CLUSTER, KEY, PATH, PATIENCE, REQUESTER, Stage};
-use crate::harness::console::Look;
+use super::install::reader_api_key;
+use super::publish::{approval_arguments, await_digest, request_manifest, review_patch};
+use super::{APPROVER, CLUSTER, DemoContext, KEY, PATH, REQUESTER, STEP_TIMEOUT};
+use crate::harness::console::PollResult;
 use crate::harness::http::Connection;
 use crate::harness::processes::Process;
 
 /// Pause between two reads.
-const LOOK_AGAIN: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A read that takes longer than this has failed.
-const LONGEST: Duration = Duration::from_mins(1);
+const READ_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Publishes `count` changes and measures each, from starting `kubectl patch` to reading the value over HTTP.
-pub fn measure_approval_to_read(stage: &Stage<'_>, count: usize) -> anyhow::Result<Vec<Duration>> {
-    let folder = tempfile::tempdir().context("make room for a log")?;
-    let mut forward = stage
+pub fn measure_approval_to_read(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<Vec<Duration>> {
+    let dir = tempfile::tempdir().context("make room for a log")?;
+    let mut forward = demo
         .kubectl
         .command(None, &["port-forward", &format!("service/{CLUSTER}"), ":8080"]);
-    let mut forward = Process::start("port-forward", &mut forward, folder.path())?;
-    let address = stage.console.wait_for("the forwarded port", PATIENCE, || {
+    let mut forward = Process::start("port-forward", &mut forward, dir.path())?;
+    let address = demo.console.wait_for("the forwarded port", STEP_TIMEOUT, || {
         forward.expect_running()?;
-        let log = std::fs::read_to_string(folder.path().join("port-forward.log")).unwrap_or_default();
+        let log = std::fs::read_to_string(dir.path().join("port-forward.log")).unwrap_or_default();
         let port = log.split("127.0.0.1:").nth(1).and_then(|rest| rest.split(' ').next());
-        Ok(port.map_or(Look::NotYet(String::new()), |port| {
-            Look::Found(format!("127.0.0.1:{port}"))
+        Ok(port.map_or(PollResult::NotYet(String::new()), |port| {
+            PollResult::Found(format!("127.0.0.1:{port}"))
         }))
     })?;
-    let api_key = api_key(stage)?;
+    let api_key = reader_api_key(demo)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     (0..count)
-        .map(|number| runtime.block_on(measure_one(stage, number, &address, &api_key)))
+        .map(|number| runtime.block_on(measure_one(demo, number, &address, &api_key)))
         .collect()
 }
 
-async fn measure_one(stage: &Stage<'_>, number: usize, address: &str, api_key: &str) -> anyhow::Result<Duration> {
-    let name = stage.request_name(&format!("measured-{number}"));
+async fn measure_one(demo: &DemoContext<'_>, number: usize, address: &str, api_key: &str) -> anyhow::Result<Duration> {
+    let name = demo.request_name(&format!("measured-{number}"));
     let value = format!("measured-{number}-{name}");
-    ask_quietly(stage, &manifest(&name, &value, "Measure the way"))?;
-    let patch = review(APPROVER, &digest(stage, &name)?, "measured");
+    submit_quietly(demo, &request_manifest(&name, &value, "Measure the way"))?;
+    let patch = review_patch(APPROVER, &await_digest(demo, &name)?, "measured");
     let mut connection = Connection::open(address).await?;
     let request = format!(
         "GET /api/v1/config{PATH}/{KEY} HTTP/1.1\r\nhost: {CLUSTER}\r\naccept: text/plain\r\nx-api-key: {api_key}\r\n\r\n"
     );
     let started = Instant::now();
-    let mut approval = stage
+    let mut approval = demo
         .kubectl
-        .command(Some(APPROVER), &approval(&name, &patch))
+        .command(Some(APPROVER), &approval_arguments(&name, &patch))
         .stdout(Stdio::null())
         .spawn()?;
     loop {
@@ -61,22 +61,22 @@ async fn measure_one(stage: &Stage<'_>, number: usize, address: &str, api_key: &
             break;
         }
         anyhow::ensure!(
-            started.elapsed() < LONGEST,
+            started.elapsed() < READ_TIMEOUT,
             "not read within {} s: status {status}",
-            LONGEST.as_secs()
+            READ_TIMEOUT.as_secs()
         );
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    let took = started.elapsed();
+    let elapsed = started.elapsed();
     anyhow::ensure!(
         approval.wait().context("wait for kubectl")?.success(),
         "kubectl patch failed"
     );
-    Ok(took)
+    Ok(elapsed)
 }
 
-fn ask_quietly(stage: &Stage<'_>, manifest: &str) -> anyhow::Result<()> {
-    let mut command: Command = stage.kubectl.command(Some(REQUESTER), &["apply", "-f", "-"]);
+fn submit_quietly(demo: &DemoContext<'_>, manifest: &str) -> anyhow::Result<()> {
+    let mut command: Command = demo.kubectl.command(Some(REQUESTER), &["apply", "-f", "-"]);
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_median_is_the_middle_one() {
+    fn median_returns_middle_or_zero() {
         let durations = [9, 1, 5].map(Duration::from_secs);
         assert_eq!(median(&durations), Duration::from_secs(5));
         assert_eq!(median(&[]), Duration::ZERO);

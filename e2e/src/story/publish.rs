@@ -3,31 +3,31 @@
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use super::{APPROVER, CONFIG_NAMESPACE, KEY, NAMESPACE, REQUESTER, Stage};
-use crate::harness::console::Look;
+use super::{APPROVER, CONFIG_NAMESPACE, DemoContext, KEY, NAMESPACE, REQUESTER};
+use crate::harness::console::PollResult;
 use crate::harness::kubectl::text_at;
 
 const KIND: &str = "publishrequest";
 const VALUE: &str = "2025-06-30";
 
 /// ada applies a `PublishRequest`; bob adds his approval to its status.
-pub(super) fn by_hand(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let name = stage.request_name("by-hand");
-    let manifest = manifest(&name, VALUE, "Move to the API of 2025");
-    let path = stage.folder.join("request.yaml").display().to_string();
+pub(super) fn publish_with_kubectl(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    let name = demo.request_name("by-hand");
+    let manifest = request_manifest(&name, VALUE, "Move to the API of 2025");
+    let path = demo.dir.join("request.yaml").display().to_string();
     std::fs::write(&path, &manifest).with_context(|| format!("write {path}"))?;
-    stage.console.output(&manifest);
-    let (console, kubectl) = (stage.console, &stage.kubectl);
+    demo.console.output(&manifest);
+    let (console, kubectl) = (demo.console, &demo.kubectl);
     kubectl.run(console, Some(REQUESTER), &["apply", "-f", &path])?;
-    let approves = review(APPROVER, &digest(stage, &name)?, "Checked with the provider");
-    kubectl.run(console, Some(APPROVER), &approval(&name, &approves))?;
-    let object = stage.wait_for(KIND, &name, published)?;
-    stage.admin(&["get", KIND, &name])?;
+    let review_json = review_patch(APPROVER, &await_digest(demo, &name)?, "Checked with the provider");
+    kubectl.run(console, Some(APPROVER), &approval_arguments(&name, &review_json))?;
+    let object = demo.wait_for(KIND, &name, check_published)?;
+    demo.run_as_admin(&["get", KIND, &name])?;
     let requester = text_at(&object, "/spec/requestedBy/username");
     anyhow::ensure!(requester == REQUESTER, "admission wrote {requester:?} as the requester");
     let version = object.pointer("/status/publishedVersion").and_then(Value::as_u64);
     let version = version.context("it has no version")?;
-    stage.publish(VALUE, version)?;
+    demo.record_published(VALUE, version)?;
     Ok(format!("published as version {version}"))
 }
 
@@ -35,31 +35,31 @@ pub(super) fn by_hand(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// When it has ended otherwise.
-pub(super) fn published(object: &Value) -> anyhow::Result<Look<Value>> {
+pub(super) fn check_published(object: &Value) -> anyhow::Result<PollResult<Value>> {
     let state = text_at(object, "/status/state");
     anyhow::ensure!(
         !matches!(state, "Rejected" | "Withdrawn" | "Superseded"),
         "the request is {state}"
     );
     Ok(if state == "Published" {
-        Look::Found(object.clone())
+        PollResult::Found(object.clone())
     } else {
-        Look::NotYet(format!("state {state}"))
+        PollResult::NotYet(format!("state {state}"))
     })
 }
 
 /// The digest of a request, once the cluster has accepted it.
-pub(super) fn digest(stage: &Stage<'_>, name: &str) -> anyhow::Result<String> {
-    stage.wait_for(KIND, name, |object| {
+pub(super) fn await_digest(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<String> {
+    demo.wait_for(KIND, name, |object| {
         Ok(match text_at(object, "/status/digest") {
-            "" => Look::NotYet("not accepted by the cluster yet".to_owned()),
-            digest => Look::Found(digest.to_owned()),
+            "" => PollResult::NotYet("not accepted by the cluster yet".to_owned()),
+            digest => PollResult::Found(digest.to_owned()),
         })
     })
 }
 
 /// A request for one change of the story's key.
-pub(super) fn manifest(name: &str, value: &str, reason: &str) -> String {
+pub(super) fn request_manifest(name: &str, value: &str, reason: &str) -> String {
     format!(
         "\
 apiVersion: confman.io/v1alpha1
@@ -79,12 +79,12 @@ spec:
 }
 
 /// The JSON patch (RFC 6902) that adds an approval to the inbox.
-pub(super) fn review(reviewer: &str, digest: &str, comment: &str) -> String {
+pub(super) fn review_patch(reviewer: &str, digest: &str, comment: &str) -> String {
     let entry = json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": digest, "comment": comment});
     json!([{"op": "add", "path": "/status/reviews/-", "value": entry}]).to_string()
 }
 
 /// The one-liner that needs no tool of ours.
-pub(super) fn approval<'a>(name: &'a str, patch: &'a str) -> [&'a str; 7] {
+pub(super) fn approval_arguments<'a>(name: &'a str, patch: &'a str) -> [&'a str; 7] {
     ["patch", KIND, name, "--subresource=status", "--type=json", "-p", patch]
 }

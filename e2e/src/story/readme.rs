@@ -2,26 +2,26 @@
 
 use anyhow::Context as _;
 
-use super::{Stage, shell};
-use crate::harness::kubectl::quoted;
+use super::{DemoContext, shell};
+use crate::harness::kubectl::shell_quote;
 use crate::harness::repository_root;
 
 /// The first command of the quick start.
-const BEGIN: &str = "kubectl confman status\n";
+const FIRST_COMMAND: &str = "kubectl confman status\n";
 
 /// Types the commands that the README gives to whoever has played the story, in the shell that `make demo-shell` opens.
 ///
 /// # Errors
 /// When one of them fails or prints something else than the README says.
-pub fn quick_start(stage: &Stage<'_>) -> anyhow::Result<String> {
+pub fn run_quick_start(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let readme = std::fs::read_to_string(repository_root().join("README.md")).context("read the README")?;
-    let block = readme.split("```sh\n").find(|block| block.starts_with(BEGIN));
+    let block = readme.split("```sh\n").find(|block| block.starts_with(FIRST_COMMAND));
     let block = block.and_then(|block| block.split("```").next());
     let commands = block.context("the README has no quick start that begins with `kubectl confman status`")?;
-    let known = shell::file(stage.kubernetes)?.display().to_string();
-    let printed = stage
+    let rc_file = shell::rc_file(demo.kubernetes)?.display().to_string();
+    let printed = demo
         .kubectl
-        .agree(stage.console, &format!("source {}\n{commands}", quoted(&known)))?;
+        .run_confirming_prompts(demo.console, &format!("source {}\n{commands}", shell_quote(&rc_file)))?;
     for expected in [
         "published as version 1",
         "\n1000\n",

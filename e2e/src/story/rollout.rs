@@ -6,74 +6,75 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::govern::await_new_namespace;
-use super::{APPROVER, NAMESPACE, REQUESTER, Stage};
-use crate::harness::console::{Look, seconds};
+use super::{APPROVER, DemoContext, NAMESPACE, REQUESTER};
+use crate::harness::console::{PollResult, format_duration};
 use crate::harness::images;
-use crate::harness::kubectl::{condition, is_true, text_at};
+use crate::harness::kubectl::{check_condition, condition, text_at};
 
 /// Name of the `ConfigNamespace`, its `ConfigSet`, the main Deployment and its `ConfigMap`.
 pub(super) const CHECKOUT: &str = "checkout";
 pub(super) const CANARY: &str = "checkout-canary";
-const VALUES: &str = "e2e/src/story/checkout-values.yaml";
-const SERVICE: &str = "e2e/src/story/checkout.yaml";
+const VALUES_MANIFEST: &str = "e2e/src/story/checkout-values.yaml";
+const SERVICE_MANIFEST: &str = "e2e/src/story/checkout.yaml";
 /// From the approval to the undo.
-const LIMIT: Duration = Duration::from_mins(1);
+const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
 
-pub(super) fn crash_the_canary(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    if stage.runs_first_release() {
+pub(super) fn crash_canary(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    if demo.runs_first_release() {
         return Ok("skipped: release 0.1.0 has no rollouts".to_owned());
     }
-    deploy(stage)?;
-    let before = main_stage(stage)?;
+    deploy(demo)?;
+    let before = main_stage_version(demo)?;
     // That of an earlier run has drifted, and applying it unchanged would request nothing.
     let earlier = ["delete", "configset", CHECKOUT, "--ignore-not-found"];
-    stage.kubectl.quiet(&earlier)?;
-    let request = ask(stage, CHECKOUT, VALUES)?;
-    let approved = approve(stage, &request)?;
-    let took = await_undo(stage, &request, CANARY, approved)?;
-    stage.await_condition("configset", CHECKOUT, "Drifted")?;
-    stage.admin(&["get", "configset", CHECKOUT])?;
-    anyhow::ensure!(main_stage(stage)? == before, "the main Deployment was touched");
+    demo.kubectl.run_silently(&earlier)?;
+    let request = apply_config_set(demo, CHECKOUT, VALUES_MANIFEST)?;
+    let approved = approve(demo, &request)?;
+    let elapsed = await_timely_undo(demo, &request, CANARY, approved)?;
+    demo.await_condition("configset", CHECKOUT, "Drifted")?;
+    demo.run_as_admin(&["get", "configset", CHECKOUT])?;
+    anyhow::ensure!(main_stage_version(demo)? == before, "the main Deployment was touched");
     Ok(format!(
         "undone {} after the approval; the main Deployment and its ConfigMap were not touched",
-        seconds(took)
+        format_duration(elapsed)
     ))
 }
 
 /// Publishes a good value, and waits until it soaks in the canary. Returns the name of its request.
-pub(super) fn start(stage: &Stage<'_>) -> anyhow::Result<String> {
-    stage.await_condition("confignamespace", CHECKOUT, "Delivered")?;
-    let request = change(stage, CHECKOUT, "WORKERS: 4")?;
-    approve(stage, &request)?;
-    stage.wait_for("configset", CHECKOUT, |set| {
+pub(super) fn start_good_rollout(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    demo.await_condition("confignamespace", CHECKOUT, "Delivered")?;
+    let request = submit_value(demo, CHECKOUT, "WORKERS: 4")?;
+    approve(demo, &request)?;
+    demo.wait_for("configset", CHECKOUT, |set| {
         Ok(match condition(set, "Delivered") {
-            Some(found) if found["reason"] == "Soaking" => Look::Found(()),
-            other => Look::NotYet(format!("{other:?}")),
+            Some(found) if found["reason"] == "Soaking" => PollResult::Found(()),
+            other => PollResult::NotYet(format!("{other:?}")),
         })
     })?;
     Ok(request)
 }
 
 /// Applies the service, and waits until it runs.
-pub(super) fn deploy(stage: &Stage<'_>) -> anyhow::Result<()> {
-    let mut replacements = stage.replacements.clone();
-    if matches!(&stage.released, Some((release, _)) if release.version == "0.2.0") {
+pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    let mut replacements = demo.replacements.clone();
+    if matches!(&demo.released, Some((release, _)) if release.version == "0.2.0") {
         // That release's CRD has no such field.
         replacements.push(("        bake: 5s\n".to_owned(), String::new()));
     }
-    let manifest = images::copy(SERVICE, &stage.folder, &replacements)?;
-    stage.kubectl.briefly(stage.console, &["apply", "-f", &manifest])?;
-    await_new_namespace(stage, CHECKOUT)?;
+    let manifest = images::copy_manifest(SERVICE_MANIFEST, &demo.dir, &replacements)?;
+    demo.kubectl
+        .run_hiding_output(demo.console, &["apply", "-f", &manifest])?;
+    await_new_namespace(demo, CHECKOUT)?;
     for name in [CANARY, CHECKOUT] {
-        stage.await_condition("deployment", name, "Available")?;
+        demo.await_condition("deployment", name, "Available")?;
     }
     Ok(())
 }
 
 /// What any write to the main Deployment or its `ConfigMap` would change.
-pub(super) fn main_stage(stage: &Stage<'_>) -> anyhow::Result<(Value, Value)> {
+pub(super) fn main_stage_version(demo: &DemoContext<'_>) -> anyhow::Result<(Value, Value)> {
     let field = |kind, field: &str| {
-        let object = stage.kubectl.get(NAMESPACE, kind, CHECKOUT)?;
+        let object = demo.kubectl.get(NAMESPACE, kind, CHECKOUT)?;
         anyhow::Ok(object.with_context(|| format!("{kind} {CHECKOUT} is gone"))?["metadata"][field].clone())
     };
     Ok((
@@ -83,61 +84,70 @@ pub(super) fn main_stage(stage: &Stage<'_>) -> anyhow::Result<(Value, Value)> {
 }
 
 /// ada applies the `ConfigSet` `name`; gives the name of its request.
-fn ask(stage: &Stage<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
+fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
     let apply = ["apply", "-f", manifest];
-    stage.kubectl.run(stage.console, Some(REQUESTER), &apply)?;
-    stage.wait_for("configset", name, |set| {
+    demo.kubectl.run(demo.console, Some(REQUESTER), &apply)?;
+    demo.wait_for("configset", name, |set| {
         let is_current = set["status"]["observedGeneration"] == set["metadata"]["generation"];
         Ok(match text_at(set, "/status/requestState") {
-            "PendingReview" if is_current => Look::Found(text_at(set, "/status/request").to_owned()),
-            other => Look::NotYet(format!("its request is {other:?}")),
+            "PendingReview" if is_current => PollResult::Found(text_at(set, "/status/request").to_owned()),
+            other => PollResult::NotYet(format!("its request is {other:?}")),
         })
     })
 }
 
 /// ada asks for `value` in the `ConfigSet` `name`; gives the name of its request.
-pub(super) fn change(stage: &Stage<'_>, name: &str, value: &str) -> anyhow::Result<String> {
+pub(super) fn submit_value(demo: &DemoContext<'_>, name: &str, value: &str) -> anyhow::Result<String> {
     let replacements = [
         ("WORKERS: 500".to_owned(), value.to_owned()),
         ("\n  name: checkout\n".to_owned(), format!("\n  name: {name}\n")),
     ];
-    ask(stage, name, &images::copy(VALUES, &stage.folder, &replacements)?)
+    apply_config_set(
+        demo,
+        name,
+        &images::copy_manifest(VALUES_MANIFEST, &demo.dir, &replacements)?,
+    )
 }
 
 /// bob approves; gives the time just before.
-pub(super) fn approve(stage: &Stage<'_>, request: &str) -> anyhow::Result<Instant> {
-    let (line, began) = (
-        stage.kubectl.typed(Some(APPROVER), &["confman", "approve", request]),
+pub(super) fn approve(demo: &DemoContext<'_>, request: &str) -> anyhow::Result<Instant> {
+    let (line, started) = (
+        demo.kubectl
+            .format_command(Some(APPROVER), &["confman", "approve", request]),
         Instant::now(),
     );
-    stage.kubectl.agree(stage.console, &line)?;
-    Ok(began)
+    demo.kubectl.run_confirming_prompts(demo.console, &line)?;
+    Ok(started)
 }
 
 /// Waits until `request` is undone because `workload` crashed, in time; gives the time since it was `approved`.
-pub(super) fn await_undo(
-    stage: &Stage<'_>,
+pub(super) fn await_timely_undo(
+    demo: &DemoContext<'_>,
     request: &str,
     workload: &str,
     approved: Instant,
 ) -> anyhow::Result<Duration> {
-    let cause = await_undone(stage, request, workload)?;
-    let took = approved.elapsed();
-    anyhow::ensure!(took < LIMIT, "the undo took {}: {cause}", seconds(took));
-    Ok(took)
+    let cause = await_undone(demo, request, workload)?;
+    let elapsed = approved.elapsed();
+    anyhow::ensure!(
+        elapsed < MAX_UNDO_TIME,
+        "the undo took {}: {cause}",
+        format_duration(elapsed)
+    );
+    Ok(elapsed)
 }
 
 /// The same however long it takes; gives the cause.
-pub(super) fn await_undone(stage: &Stage<'_>, request: &str, workload: &str) -> anyhow::Result<String> {
-    let cause = stage.wait_for("publishrequest", request, |object| {
+pub(super) fn await_undone(demo: &DemoContext<'_>, request: &str, workload: &str) -> anyhow::Result<String> {
+    let cause = demo.wait_for("publishrequest", request, |object| {
         let delivered = condition(object, "Delivered").filter(|found| found["reason"] == "Undone");
-        Ok(match (delivered, is_true(object, "Delivered")) {
-            (Some(undone), _) => Look::Found(text_at(undone, "/message").to_owned()),
-            (None, Look::Found(())) => anyhow::bail!("the bad value was delivered"),
-            (None, Look::NotYet(how_far)) => Look::NotYet(how_far),
+        Ok(match (delivered, check_condition(object, "Delivered")) {
+            (Some(undone), _) => PollResult::Found(text_at(undone, "/message").to_owned()),
+            (None, PollResult::Found(())) => anyhow::bail!("the bad value was delivered"),
+            (None, PollResult::NotYet(status)) => PollResult::NotYet(status),
         })
     })?;
-    stage.console.note(&cause);
+    demo.console.note(&cause);
     let is_explained = cause.contains(&format!("{workload}: pod {workload}-")) && cause.contains("crash-looping");
     anyhow::ensure!(is_explained, "the cause does not name the pod: {cause}");
     Ok(cause)

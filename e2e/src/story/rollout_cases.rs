@@ -18,14 +18,14 @@ use std::time::{Duration, Instant};
 
 use self::case::Case;
 use self::prometheus::Prometheus;
-use super::{ROLLOUTS, Stage};
+use super::{DemoContext, OPERATOR_KILL_STEPS};
 use crate::harness::watcher::Watcher;
 
-type Run = fn(&Case<'_>) -> anyhow::Result<String>;
+type CaseFn = fn(&Case<'_>) -> anyhow::Result<String>;
 
 /// The slowest come first; `checks-outage` waits for the other users of Prometheus.
 /// A name is also that of the case's objects, so none may be a prefix of another.
-const CASES: &[(&str, Run)] = &[
+const CASES: &[(&str, CaseFn)] = &[
     ("governance", governance::removal_needs_two_admins),
     ("checks-failing", checks::failing_before_blocks),
     ("checks-errors", checks::errors_are_undone),
@@ -50,13 +50,13 @@ const CASES: &[(&str, Run)] = &[
     ("no-trigger", http_readers::undo_without_trigger_warns),
 ];
 /// The cases with this prefix need Prometheus.
-const CHECKS: &str = "checks-";
-/// Selects [`ROLLOUTS`]. Those steps kill the operator, so they run after the other cases.
+const CHECKS_PREFIX: &str = "checks-";
+/// Selects [`OPERATOR_KILL_STEPS`]. Those steps kill the operator, so they run after the other cases.
 const OPERATOR_KILLS: &str = "operator-kills";
 /// With many more, two cores take longer to start a pod than the cases' deadlines allow.
-const AT_ONCE: usize = 8;
+const MAX_CONCURRENT_CASES: usize = 8;
 /// Between the starts of the first cases.
-const STAGGER: Duration = Duration::from_secs(5);
+const STAGGER_DELAY: Duration = Duration::from_secs(5);
 const WATCHED_KINDS: &[&str] = &[
     "confignamespace",
     "configset",
@@ -70,7 +70,7 @@ const WATCHED_KINDS: &[&str] = &[
 /// A selection of the cases of `make rollouts`.
 #[derive(Debug)]
 pub struct RolloutCases {
-    concurrent: Vec<(&'static str, Run)>,
+    concurrent: Vec<(&'static str, CaseFn)>,
     operator_kills: bool,
 }
 
@@ -97,40 +97,43 @@ impl RolloutCases {
     ///
     /// # Errors
     /// When any case has failed; the others still run to their end.
-    pub fn run(&self, stage: &mut Stage<'_>) -> anyhow::Result<()> {
-        let concurrent = self.run_concurrently(stage);
+    pub fn run(&self, demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
+        let concurrent = self.run_concurrently(demo);
         let kills = if self.operator_kills {
-            stage.play(ROLLOUTS)
+            demo.run_steps(OPERATOR_KILL_STEPS)
         } else {
             Ok(())
         };
         concurrent.and(kills)
     }
 
-    fn run_concurrently(&self, stage: &Stage<'_>) -> anyhow::Result<()> {
+    fn run_concurrently(&self, demo: &DemoContext<'_>) -> anyhow::Result<()> {
         if self.concurrent.is_empty() {
             return Ok(());
         }
-        let console = stage.console;
-        console.title(&format!("{} rollout cases, {AT_ONCE} at a time", self.concurrent.len()));
+        let console = demo.console;
+        console.title(&format!(
+            "{} rollout cases, {MAX_CONCURRENT_CASES} at a time",
+            self.concurrent.len()
+        ));
         let started = Instant::now();
-        case::apply(stage, None, &[manifests::operator_binding()])?;
-        let prometheus = Prometheus::new(stage);
-        if self.concurrent.iter().any(|(name, _)| name.starts_with(CHECKS)) {
+        case::apply(demo, None, &[manifests::operator_binding()])?;
+        let prometheus = Prometheus::new(demo);
+        if self.concurrent.iter().any(|(name, _)| name.starts_with(CHECKS_PREFIX)) {
             prometheus.install()?;
         }
-        let watcher = Watcher::start(&stage.kubectl, WATCHED_KINDS)?;
+        let watcher = Watcher::start(&demo.kubectl, WATCHED_KINDS)?;
         let next = AtomicUsize::new(0);
         let (sender, outcomes) = mpsc::channel();
         std::thread::scope(|scope| {
-            for _ in 0..AT_ONCE.min(self.concurrent.len()) {
+            for _ in 0..MAX_CONCURRENT_CASES.min(self.concurrent.len()) {
                 scope.spawn(|| {
                     while let Some(&(name, run)) = self.concurrent.get(next.fetch_add(1, Ordering::Relaxed)) {
                         // The receiver outlives this thread.
-                        let _ = sender.send((name, Case::new(name, stage, &watcher, &prometheus).run(run)));
+                        let _ = sender.send((name, Case::new(name, demo, &watcher, &prometheus).run(run)));
                     }
                 });
-                std::thread::sleep(STAGGER);
+                std::thread::sleep(STAGGER_DELAY);
             }
         });
 
@@ -138,7 +141,7 @@ impl RolloutCases {
         let mut failed = Vec::new();
         for (name, outcome) in outcomes.try_iter() {
             match outcome {
-                Ok((result, took)) => console.done(&format!("{name}: {result}"), took),
+                Ok((result, elapsed)) => console.done(&format!("{name}: {result}"), elapsed),
                 Err(error) => {
                     console.failed(&format!("{name}: {error:#}"));
                     failed.push(name);
@@ -156,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_name_selects_one_case() -> anyhow::Result<()> {
+    fn full_name_selects_one_case() -> anyhow::Result<()> {
         for (name, _) in CASES {
             let selected = RolloutCases::select(name)?;
             assert_eq!(
@@ -169,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_filter_selects_all_and_a_typo_is_refused() -> anyhow::Result<()> {
+    fn empty_filter_selects_all_and_typo_is_rejected() -> anyhow::Result<()> {
         let all = RolloutCases::select("")?;
         assert_eq!((all.concurrent.len(), all.operator_kills), (CASES.len(), true));
         assert!(RolloutCases::select("quota qouta").is_err());

@@ -9,14 +9,15 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::NAMESPACE;
-use crate::harness::kubectl::{Kubectl, quoted};
+pub use crate::compat::story_shell::*;
+use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::kubernetes::Kubernetes;
-use crate::harness::processes::beside_this_program;
+use crate::harness::processes::workspace_binary;
 
 /// How `kubectl` finds the plugin, and whom it asks to complete a command.
-const PLUGIN: [&str; 2] = ["kubectl-confman", "kubectl_complete-confman"];
+const PLUGIN_BINARIES: [&str; 2] = ["kubectl-confman", "kubectl_complete-confman"];
 /// For a shell in which somebody sits.
-const INTERACTIVE: &str = r"
+const INTERACTIVE_SETUP: &str = r"
 if [[ $- == *i* ]]; then
     PS1='demo \$ '
     # Completion of kubectl needs what this package brings.
@@ -28,49 +29,51 @@ fi
 ";
 
 /// The file that a shell reads to know this Kubernetes.
-pub fn file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
-    Ok(kubernetes.folder()?.join("shell"))
+pub fn rc_file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
+    Ok(kubernetes.dir()?.join("shell"))
 }
 
 /// Writes that file, and returns the `kubectl` that such a shell has.
-pub(super) fn lay(kubernetes: &Kubernetes) -> anyhow::Result<Kubectl> {
-    let folder = kubernetes.folder()?;
-    let programs = folder.join("bin");
-    std::fs::create_dir_all(&programs).with_context(|| format!("make {}", programs.display()))?;
-    link_plugin(kubernetes, &beside_this_program(PLUGIN[0])?)?;
-    let mut kubectl = kubernetes.kubectl.inside(NAMESPACE, &folder)?;
+pub(super) fn set_up(kubernetes: &Kubernetes) -> anyhow::Result<Kubectl> {
+    let dir = kubernetes.dir()?;
+    let bin_dir = dir.join("bin");
+    std::fs::create_dir_all(&bin_dir).with_context(|| format!("make {}", bin_dir.display()))?;
+    link_plugin(kubernetes, &workspace_binary(PLUGIN_BINARIES[0])?)?;
+    let mut kubectl = kubernetes.kubectl.with_namespace(NAMESPACE, &dir)?;
     if kubectl.program.is_absolute() {
-        link(&kubectl.program, &programs.join("kubectl"))?;
+        replace_symlink(&kubectl.program, &bin_dir.join("kubectl"))?;
     }
     let path = std::env::var("PATH").unwrap_or_default();
     kubectl
         .variables
-        .push(("PATH", format!("{}:{path}", programs.display())));
+        .push(("PATH", format!("{}:{path}", bin_dir.display())));
     let kubeconfig = kubectl.kubeconfig.as_ref().context("it has a kubeconfig")?;
     let text = format!(
         "# A shell that reads this speaks to the Kubernetes of the story.\n\
          export KUBECONFIG={}\n\
          export PATH={}:$PATH\n\
-         unset CONFMAN_API_KEY CONFMAN_TOKEN\n{INTERACTIVE}",
-        quoted(&kubeconfig.display().to_string()),
-        quoted(&programs.display().to_string()),
+         unset CONFMAN_API_KEY CONFMAN_TOKEN\n{INTERACTIVE_SETUP}",
+        shell_quote(&kubeconfig.display().to_string()),
+        shell_quote(&bin_dir.display().to_string()),
     );
-    let file = file(kubernetes)?;
+    let file = rc_file(kubernetes)?;
     std::fs::write(&file, text).with_context(|| format!("write {}", file.display()))?;
     Ok(kubectl)
 }
 
 /// Makes `plugin` the binary that `kubectl confman` runs.
 pub(super) fn link_plugin(kubernetes: &Kubernetes, plugin: &Path) -> anyhow::Result<()> {
-    let programs = kubernetes.folder()?.join("bin");
-    PLUGIN.iter().try_for_each(|name| link(plugin, &programs.join(name)))
+    let bin_dir = kubernetes.dir()?.join("bin");
+    PLUGIN_BINARIES
+        .iter()
+        .try_for_each(|name| replace_symlink(plugin, &bin_dir.join(name)))
 }
 
-fn link(to: &Path, at: &Path) -> anyhow::Result<()> {
-    if at.is_symlink() {
-        std::fs::remove_file(at).with_context(|| format!("remove {}", at.display()))?;
+fn replace_symlink(target: &Path, path: &Path) -> anyhow::Result<()> {
+    if path.is_symlink() {
+        std::fs::remove_file(path).with_context(|| format!("remove {}", path.display()))?;
     }
-    symlink(to, at).with_context(|| format!("make {}", at.display()))
+    symlink(target, path).with_context(|| format!("make {}", path.display()))
 }
 
 /// Becomes a shell that knows this Kubernetes.
@@ -78,7 +81,7 @@ fn link(to: &Path, at: &Path) -> anyhow::Result<()> {
 /// # Errors
 /// When the story has not been played there.
 pub fn open(kubernetes: &Kubernetes) -> anyhow::Result<()> {
-    let file = file(kubernetes)?;
+    let file = rc_file(kubernetes)?;
     anyhow::ensure!(file.exists(), "there is no demo: run `make demo` first");
     let error = Command::new("bash").arg("--rcfile").arg(&file).arg("-i").exec();
     Err(error).context("run bash")

@@ -2,46 +2,57 @@
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
-use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS};
+use confman_e2e::harness::helm::{CONFMAN_CHART, CRDS_CHART, Helm};
 use confman_e2e::harness::kubectl::{Kubectl, text_at};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::release::Release;
 use confman_e2e::harness::repository_root;
-use confman_e2e::story::{INSTALL, SYSTEM};
+use confman_e2e::story::{INSTALL_MANIFEST, SYSTEM_NAMESPACE};
 use serde_json::{Value, json};
 
 use crate::released::expect_resources_to_be_stored_unchanged;
 
 /// Where operator and admission live: no part of a chart, so that no uninstall takes it away with the stamp keys in it.
-const NAMESPACE: &str = "manifests/namespace.yaml";
+const NAMESPACE_MANIFEST: &str = "manifests/namespace.yaml";
 /// Every option, none as it is by default.
-const EVERYTHING: &str = "e2e/testdata/everything.yaml";
-const HEAD: &str = "\
+const ALL_OPTIONS_VALUES: &str = "e2e/testdata/everything.yaml";
+const INSTALL_HEADER: &str = "\
 # Everything that comes once for each Kubernetes, rendered from charts by `make generate`:
 #   kubectl apply --server-side -f manifests/install.yaml
 ---
 ";
 
 #[test]
-fn the_committed_install_manifest_is_what_the_charts_render() -> anyhow::Result<()> {
+fn committed_install_manifest_matches_rendered_charts() -> anyhow::Result<()> {
     let helm = Helm::default();
-    let mut made = HEAD.to_owned() + &std::fs::read_to_string(repository_root().join(NAMESPACE))?;
-    for (release, chart) in [("confman-crds", KINDS), ("confman", CONFMAN)] {
-        made += &helm.quiet(&["template", release, chart, "--namespace", SYSTEM, "--skip-tests"])?;
+    let mut rendered =
+        INSTALL_HEADER.to_owned() + &std::fs::read_to_string(repository_root().join(NAMESPACE_MANIFEST))?;
+    for (release, chart) in [("confman-crds", CRDS_CHART), ("confman", CONFMAN_CHART)] {
+        rendered += &helm.run_silently(&[
+            "template",
+            release,
+            chart,
+            "--namespace",
+            SYSTEM_NAMESPACE,
+            "--skip-tests",
+        ])?;
     }
-    let path = repository_root().join(INSTALL);
+    let path = repository_root().join(INSTALL_MANIFEST);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
-        std::fs::write(&path, &made)?;
+        std::fs::write(&path, &rendered)?;
     }
     let committed = std::fs::read_to_string(&path)?;
-    anyhow::ensure!(committed == made, "{INSTALL} is not current; run `make generate`");
+    anyhow::ensure!(
+        committed == rendered,
+        "{INSTALL_MANIFEST} is not current; run `make generate`"
+    );
     Ok(())
 }
 
 #[test]
-fn charts_are_released_with_the_programs() -> anyhow::Result<()> {
+fn chart_versions_match_crate_version() -> anyhow::Result<()> {
     let version = env!("CARGO_PKG_VERSION");
-    for chart in [KINDS, CONFMAN] {
+    for chart in [CRDS_CHART, CONFMAN_CHART] {
         let text = std::fs::read_to_string(repository_root().join(chart).join("Chart.yaml"))?;
         for field in ["version", "appVersion"] {
             let line = format!("\n{field}: {version}\n");
@@ -52,29 +63,33 @@ fn charts_are_released_with_the_programs() -> anyhow::Result<()> {
 }
 
 #[test]
-fn helm_finds_nothing_to_complain_about() -> anyhow::Result<()> {
+fn helm_lint_reports_no_warnings() -> anyhow::Result<()> {
     let helm = Helm::default();
-    for (chart, values) in [(KINDS, None), (CONFMAN, None), (CONFMAN, Some(EVERYTHING))] {
-        let given = values.map_or_else(Vec::new, |values| vec!["--values", values]);
-        let lint = ["lint", "--strict", "--namespace", SYSTEM, chart];
-        let printed = helm.quiet(&[&lint[..], &given].concat())?;
+    for (chart, values) in [
+        (CRDS_CHART, None),
+        (CONFMAN_CHART, None),
+        (CONFMAN_CHART, Some(ALL_OPTIONS_VALUES)),
+    ] {
+        let values_flag = values.map_or_else(Vec::new, |values| vec!["--values", values]);
+        let lint = ["lint", "--strict", "--namespace", SYSTEM_NAMESPACE, chart];
+        let printed = helm.run_silently(&[&lint[..], &values_flag].concat())?;
         anyhow::ensure!(!printed.contains("[WARNING]"), "{printed}");
     }
     Ok(())
 }
 
 #[test]
-fn every_object_has_the_labels_that_are_given() -> anyhow::Result<()> {
+fn custom_labels_apply_to_every_object() -> anyhow::Result<()> {
     let render = [
         "template",
         "confman",
-        CONFMAN,
+        CONFMAN_CHART,
         "--namespace",
-        SYSTEM,
+        SYSTEM_NAMESPACE,
         "--values",
-        EVERYTHING,
+        ALL_OPTIONS_VALUES,
     ];
-    let rendered = Helm::default().quiet(&render)?;
+    let rendered = Helm::default().run_silently(&render)?;
     let without = rendered
         .split("\n---\n")
         .find(|object| object.contains("\nkind: ") && !object.contains("example.com/cost-centre"));
@@ -83,10 +98,18 @@ fn every_object_has_the_labels_that_are_given() -> anyhow::Result<()> {
 }
 
 #[test]
-fn every_pod_selects_the_architecture_of_the_images() -> anyhow::Result<()> {
+fn every_pod_selects_image_architecture() -> anyhow::Result<()> {
     let values = "image.architecture=arm64,nodeSelector.pool=a,cluster.create=true,cluster.admins={ada,bob},\
                   cluster.spec.placement.nodeSelector.pool=a";
-    let rendered = Helm::default().quiet(&["template", "confman", CONFMAN, "--namespace", SYSTEM, "--set", values])?;
+    let rendered = Helm::default().run_silently(&[
+        "template",
+        "confman",
+        CONFMAN_CHART,
+        "--namespace",
+        SYSTEM_NAMESPACE,
+        "--set",
+        values,
+    ])?;
     let mut selectors = Vec::new();
     for document in rendered.split("\n---\n") {
         let object: Value = serde_yaml::from_str(document)?;
@@ -103,7 +126,7 @@ fn every_pod_selects_the_architecture_of_the_images() -> anyhow::Result<()> {
 }
 
 #[test]
-fn a_wrong_value_is_refused_by_its_name() -> anyhow::Result<()> {
+fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
     let cases = [
         ("operator.replicas=many", "/operator/replicas"),
         ("operator.replicas=0", "/operator/replicas"),
@@ -147,19 +170,35 @@ fn a_wrong_value_is_refused_by_its_name() -> anyhow::Result<()> {
         ),
         ("serviceMonitor.interval=30", "/serviceMonitor/interval"),
     ];
-    for (value, named) in cases {
-        let render = ["template", "confman", CONFMAN, "--namespace", SYSTEM, "--set", value];
-        let refused = Helm::default().quiet(&render);
-        let message = refused.err().with_context(|| format!("{value} was taken"))?.to_string();
-        anyhow::ensure!(message.contains(named), "{value}: {message}");
+    for (value, expected) in cases {
+        let render = [
+            "template",
+            "confman",
+            CONFMAN_CHART,
+            "--namespace",
+            SYSTEM_NAMESPACE,
+            "--set",
+            value,
+        ];
+        let result = Helm::default().run_silently(&render);
+        let message = result.err().with_context(|| format!("{value} was taken"))?.to_string();
+        anyhow::ensure!(message.contains(expected), "{value}: {message}");
     }
     Ok(())
 }
 
 #[test]
-fn the_network_policy_admits_operator_and_konnectivity_and_helm_test_probes_the_port() -> anyhow::Result<()> {
+fn network_policy_allows_expected_peers_and_is_probed() -> anyhow::Result<()> {
     let values = "networkPolicy.enabled=true,networkPolicy.konnectivity=true";
-    let rendered = Helm::default().quiet(&["template", "confman", CONFMAN, "--namespace", SYSTEM, "--set", values])?;
+    let rendered = Helm::default().run_silently(&[
+        "template",
+        "confman",
+        CONFMAN_CHART,
+        "--namespace",
+        SYSTEM_NAMESPACE,
+        "--set",
+        values,
+    ])?;
     let words = rendered.split_whitespace().collect::<Vec<_>>().join(" ");
     let agents = "- namespaceSelector: matchLabels: kubernetes.io/metadata.name: kube-system podSelector: matchLabels:";
     for expected in [
@@ -175,7 +214,7 @@ fn the_network_policy_admits_operator_and_konnectivity_and_helm_test_probes_the_
 }
 
 #[test]
-fn the_default_node_image_has_the_registry_and_tag_of_the_operator() -> anyhow::Result<()> {
+fn default_node_image_follows_operator_registry_and_tag() -> anyhow::Result<()> {
     for (values, expected) in [
         (
             "image.repository=here:5000/a/operator,image.tag=v1",
@@ -187,7 +226,7 @@ fn the_default_node_image_has_the_registry_and_tag_of_the_operator() -> anyhow::
         ),
         ("image.tag=v1,nodeImage=there/node:v2", "there/node:v2"),
     ] {
-        let rendered = Helm::default().quiet(&["template", "confman", CONFMAN, "--set", values])?;
+        let rendered = Helm::default().run_silently(&["template", "confman", CONFMAN_CHART, "--set", values])?;
         let words = rendered.split_whitespace().collect::<Vec<_>>().join(" ");
         let variable = format!("name: CONFMAN_NODE_IMAGE value: \"{expected}\"");
         anyhow::ensure!(words.matches(&variable).count() == 2, "{values}: {rendered}");
@@ -196,12 +235,12 @@ fn the_default_node_image_has_the_registry_and_tag_of_the_operator() -> anyhow::
 }
 
 #[test]
-fn clusters_and_stamp_keys_outlive_upgrade_uninstall_and_reinstall() -> anyhow::Result<()> {
+fn clusters_and_stamp_keys_survive_upgrade_and_reinstall() -> anyhow::Result<()> {
     let console = Console::default();
     let releases = Release::all()?;
     for release in &releases {
         let name = format!("charts-test-{}-{}", std::process::id(), release.cluster_version);
-        Kubernetes::known(Origin::Local, &name)?.end_with_this_process()?;
+        Kubernetes::new(Origin::Local, &name)?.remove_on_process_exit()?;
         let kubernetes = Kubernetes::up_without_pods(&console, &name)?;
         let mut result = upgrade(&console, &kubernetes.kubectl, *release);
         // What follows the upgrade is the same for every release.
@@ -215,27 +254,27 @@ fn clusters_and_stamp_keys_outlive_upgrade_uninstall_and_reinstall() -> anyhow::
 }
 
 fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Result<()> {
-    let helm = Helm::of(kubectl);
+    let helm = Helm::for_kubectl(kubectl);
     for manifest in [
-        NAMESPACE,
+        NAMESPACE_MANIFEST,
         "e2e/testdata/monitoring.yaml",
         "manifests/samples/namespace.yaml",
     ] {
         kubectl.run(console, None, &["apply", "-f", manifest])?;
     }
-    let [released_kinds, released_confman] = &release.charts();
+    let [released_crds, released_confman] = &release.charts();
 
-    install(console, &helm, "confman-crds", released_kinds, &["--wait"])?;
+    install(console, &helm, "confman-crds", released_crds, &["--wait"])?;
     // No operator and no admission run here: this is what they would leave.
     kubectl.run(console, None, &["apply", "-f", "manifests/samples/nodes.yaml"])?;
-    let released_definitions = uids(kubectl, &KEPT[..2])?;
-    install(console, &helm, "confman-crds", KINDS, &["--wait"])?;
+    let released_uids = uids(kubectl, &PRESERVED[..2])?;
+    install(console, &helm, "confman-crds", CRDS_CHART, &["--wait"])?;
     expect_resources_to_be_stored_unchanged(kubectl, release)?;
 
     install(console, &helm, "confman", released_confman, &[])?;
     let key = [
         "-n",
-        SYSTEM,
+        SYSTEM_NAMESPACE,
         "create",
         "secret",
         "generic",
@@ -243,21 +282,29 @@ fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Re
         "--from-literal=key-id=a",
     ];
     kubectl.run(console, None, &key)?;
-    trust_admission(console, kubectl)?;
-    let released = [released_definitions, uids(kubectl, &KEPT[2..3])?].concat();
+    write_ca_bundle(console, kubectl)?;
+    let released = [released_uids, uids(kubectl, &PRESERVED[2..3])?].concat();
     // With this flag Helm does not read the defaults of new values.
-    install(console, &helm, "confman", CONFMAN, &["--reuse-values"])?;
+    install(console, &helm, "confman", CONFMAN_CHART, &["--reuse-values"])?;
     anyhow::ensure!(
-        uids(kubectl, &KEPT[..3])? == released,
+        uids(kubectl, &PRESERVED[..3])? == released,
         "an upgrade replaced what is to be kept"
     );
     Ok(())
 }
 
 fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
-    let helm = Helm::of(kubectl);
-    let released = uids(kubectl, &KEPT[..3])?;
-    let set = |value| install(console, &helm, "confman", CONFMAN, &["--reuse-values", "--set", value]);
+    let helm = Helm::for_kubectl(kubectl);
+    let released = uids(kubectl, &PRESERVED[..3])?;
+    let set = |value| {
+        install(
+            console,
+            &helm,
+            "confman",
+            CONFMAN_CHART,
+            &["--reuse-values", "--set", value],
+        )
+    };
     let create = "cluster.create=true,cluster.admins={ada,bob}";
     set(create)?;
     set("cluster.spec.replicas=5")?;
@@ -267,48 +314,68 @@ fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Re
         spec["replicas"] == 5 && spec["rootAdmins"] == json!(["user:ada", "user:bob"]),
         "{spec}"
     );
-    let before = kept(kubectl)?;
+    let before = preserved_uids(kubectl)?;
     anyhow::ensure!(before.starts_with(&released), "an upgrade replaced what is to be kept");
     set("cluster.create=false")?;
-    install(console, &helm, "confman", CONFMAN, &["--values", EVERYTHING])?;
-    anyhow::ensure!(kept(kubectl)? == before, "an upgrade replaced what is to be kept");
+    install(
+        console,
+        &helm,
+        "confman",
+        CONFMAN_CHART,
+        &["--values", ALL_OPTIONS_VALUES],
+    )?;
+    anyhow::ensure!(
+        preserved_uids(kubectl)? == before,
+        "an upgrade replaced what is to be kept"
+    );
     let webhooks = kubectl.get("", "mutatingwebhookconfigurations", "confman-admission")?;
     let webhooks = webhooks.context("the webhooks are there")?;
     anyhow::ensure!(
         text_at(&webhooks, "/webhooks/0/clientConfig/caBundle") == CA,
         "an upgrade took the CA away that admission wrote"
     );
-    let operator = kubectl.get(SYSTEM, "deployment", "confman-operator")?;
+    let operator = kubectl.get(SYSTEM_NAMESPACE, "deployment", "confman-operator")?;
     let operator = operator.context("the operator is there")?;
     anyhow::ensure!(operator["spec"]["replicas"] == 3, "{operator}");
 
     for release in ["confman", "confman-crds"] {
-        helm.run(console, &["uninstall", release, "--namespace", SYSTEM, "--wait"])?;
+        helm.run(
+            console,
+            &["uninstall", release, "--namespace", SYSTEM_NAMESPACE, "--wait"],
+        )?;
     }
     anyhow::ensure!(
-        kubectl.get(SYSTEM, "deployment", "confman-operator")?.is_none(),
+        kubectl
+            .get(SYSTEM_NAMESPACE, "deployment", "confman-operator")?
+            .is_none(),
         "the operator outlived its chart"
     );
-    anyhow::ensure!(kept(kubectl)? == before, "uninstalling took what is to be kept");
+    anyhow::ensure!(
+        preserved_uids(kubectl)? == before,
+        "uninstalling took what is to be kept"
+    );
     uids(kubectl, &[("confman-demo", "confmancluster", "first")])?;
 
-    install(console, &helm, "confman-crds", KINDS, &[])?;
-    install(console, &helm, "confman", CONFMAN, &["--set", create])?;
-    anyhow::ensure!(kept(kubectl)? == before, "reinstalling replaced what is to be kept");
+    install(console, &helm, "confman-crds", CRDS_CHART, &[])?;
+    install(console, &helm, "confman", CONFMAN_CHART, &["--set", create])?;
+    anyhow::ensure!(
+        preserved_uids(kubectl)? == before,
+        "reinstalling replaced what is to be kept"
+    );
     Ok(())
 }
 
 /// As the documentation says it, for the first time and for every other time.
-fn install(console: &Console, helm: &Helm, release: &str, chart: &str, more: &[&str]) -> anyhow::Result<()> {
-    let install = ["upgrade", "--install", release, chart, "--namespace", SYSTEM];
-    helm.run(console, &[&install, more].concat()).map(drop)
+fn install(console: &Console, helm: &Helm, release: &str, chart: &str, extra_arguments: &[&str]) -> anyhow::Result<()> {
+    let install = ["upgrade", "--install", release, chart, "--namespace", SYSTEM_NAMESPACE];
+    helm.run(console, &[&install, extra_arguments].concat()).map(drop)
 }
 
 /// Base64 of "CA".
 const CA: &str = "Q0E=";
 
 /// Writes a CA where admission writes its own.
-fn trust_admission(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
+fn write_ca_bundle(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     let patch = json!([{"op": "add", "path": "/webhooks/0/clientConfig/caBundle", "value": CA}]).to_string();
     let patch = [
         "patch",
@@ -322,17 +389,17 @@ fn trust_admission(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
 }
 
 /// What nobody may lose: a cluster, its definition and the stamp keys; then what `cluster.create` adds.
-const KEPT: [(&str, &str, &str); 6] = [
+const PRESERVED: [(&str, &str, &str); 6] = [
     ("confman-demo", "confmancluster", "demo"),
     ("", "customresourcedefinition", "confmanclusters.confman.io"),
-    (SYSTEM, "secret", "confman-stamp-keys"),
+    (SYSTEM_NAMESPACE, "secret", "confman-stamp-keys"),
     ("confman", "confmancluster", "confman"),
     ("confman", "rolebinding", "confman-cluster-host"),
     ("", "namespace", "confman"),
 ];
 
-fn kept(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
-    uids(kubectl, &KEPT)
+fn preserved_uids(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
+    uids(kubectl, &PRESERVED)
 }
 
 /// Fails if one of the objects is gone or terminating.

@@ -5,11 +5,11 @@ use std::process::Command;
 
 use anyhow::Context as _;
 use confman_api::{limits, openapi};
-use confman_e2e::harness::processes::beside_this_program;
+use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::repository_root;
 use serde_json::{Map, Value};
 
-const ABOVE_LIMITS: &str = "\
+const LIMITS_INTRODUCTION: &str = "\
 # Limits of the HTTP interface
 
 Generated from `node/api/src/limits.rs` by `make generate`. A request that exceeds one is answered with a problem that names
@@ -17,7 +17,7 @@ the field and the limit, and changes nothing.
 
 ";
 
-const ABOVE_OPERATIONS: &str = "\
+const HTTP_API_INTRODUCTION: &str = "\
 # HTTP interface
 
 Generated from the OpenAPI description by `make generate`. Every node serves that description at `/api/v1/openapi.json`; it is
@@ -33,7 +33,7 @@ Use `curl -L`, or call `/api/v1` directly to save the round trip.
 
 Every operation may also be answered with: ";
 
-const ABOVE_FLAGS: &str = "\
+const FLAGS_INTRODUCTION: &str = "\
 # Command-line flags
 
 Generated from `--help` by `make generate`. A flag takes precedence over its environment variable. On Kubernetes, the operator
@@ -42,7 +42,7 @@ sets the nodes' flags from the [`ConfmanCluster`](crds.md#confmancluster), and t
 ";
 
 /// What any operation that needs a login may be answered with; said once.
-const USUAL: [&str; 11] = [
+const COMMON_PROBLEMS: [&str; 11] = [
     "invalid-parameter",
     "unauthorized",
     "forbidden",
@@ -57,7 +57,7 @@ const USUAL: [&str; 11] = [
 ];
 
 /// Holds the committed page at `docs/NAME` to what is generated.
-fn hold(name: &str, generated: &str) -> anyhow::Result<()> {
+fn ensure_page_is_current(name: &str, generated: &str) -> anyhow::Result<()> {
     let path = repository_root().join("docs").join(name);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, generated)?;
@@ -71,20 +71,26 @@ fn hold(name: &str, generated: &str) -> anyhow::Result<()> {
 }
 
 #[test]
-fn the_committed_page_of_limits_is_the_table_of_the_code() -> anyhow::Result<()> {
-    hold("reference/limits.md", &format!("{ABOVE_LIMITS}{}", limits::table()))
+fn committed_limits_page_matches_code() -> anyhow::Result<()> {
+    ensure_page_is_current(
+        "reference/limits.md",
+        &format!("{LIMITS_INTRODUCTION}{}", limits::table()),
+    )
 }
 
 #[test]
-fn the_committed_page_of_the_interface_is_the_description() -> anyhow::Result<()> {
+fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
     let description: Value = serde_json::from_str(&openapi::document())?;
     let paths = description["paths"].as_object().context("a description has paths")?;
-    let mut page = format!("{ABOVE_OPERATIONS}{}.\n", links(&USUAL.map(str::to_owned)));
+    let mut page = format!(
+        "{HTTP_API_INTRODUCTION}{}.\n",
+        problem_links(&COMMON_PROBLEMS.map(str::to_owned))
+    );
     let mut area = "";
     for (path, operations) in paths {
-        let of = area_of(path);
-        if of != area {
-            area = of;
+        let path_area = api_area(path);
+        if path_area != area {
+            area = path_area;
             write!(page, "\n## {area}\n")?;
         }
         for (method, operation) in operations.as_object().context("a path has operations")? {
@@ -92,11 +98,11 @@ fn the_committed_page_of_the_interface_is_the_description() -> anyhow::Result<()
             write_operation(&mut page, operation)?;
         }
     }
-    hold("reference/http-api.md", &page)
+    ensure_page_is_current("reference/http-api.md", &page)
 }
 
 /// `config` of `/api/v1/config/{path}`.
-fn area_of(path: &str) -> &str {
+fn api_area(path: &str) -> &str {
     let path = path.strip_prefix("/api/v1/").unwrap_or(path);
     let path = path.trim_start_matches('/');
     path.find(['/', ':']).map_or(path, |end| &path[..end])
@@ -109,26 +115,30 @@ fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
     if !parameters.is_empty() {
         writeln!(page, "| Parameter | In | Meaning |\n|---|---|---|")?;
         for parameter in parameters {
-            let (name, place) = (text(&parameter["name"])?, text(&parameter["in"])?);
-            let about = text(&parameter["description"])?.replace('|', "\\|");
-            writeln!(page, "| `{name}` | {place} | {about} |")?;
+            let (name, location) = (text(&parameter["name"])?, text(&parameter["in"])?);
+            let description = text(&parameter["description"])?.replace('|', "\\|");
+            writeln!(page, "| `{name}` | {location} | {description} |")?;
         }
         writeln!(page)?;
     }
     if let Some(body) = operation["requestBody"]["content"].as_object() {
-        writeln!(page, "- Body: {}", contents(body))?;
+        writeln!(page, "- Body: {}", format_media_types(body))?;
     }
     let mut problems = Vec::new();
     for (status, response) in operation["responses"].as_object().context("it is answered")? {
-        if let Some(named) = response["$ref"].as_str() {
-            let names = named.rsplit('/').next().unwrap_or(named).split('.');
-            problems.extend(names.map(str::to_owned).filter(|name| !USUAL.contains(&name.as_str())));
+        if let Some(reference) = response["$ref"].as_str() {
+            let names = reference.rsplit('/').next().unwrap_or(reference).split('.');
+            problems.extend(
+                names
+                    .map(str::to_owned)
+                    .filter(|name| !COMMON_PROBLEMS.contains(&name.as_str())),
+            );
             continue;
         }
-        let about = text(&response["description"])?;
+        let description = text(&response["description"])?;
         match response["content"].as_object() {
-            Some(content) => writeln!(page, "- {status}: {about}: {}", contents(content))?,
-            None => writeln!(page, "- {status}: {about}")?,
+            Some(content) => writeln!(page, "- {status}: {description}: {}", format_media_types(content))?,
+            None => writeln!(page, "- {status}: {description}")?,
         }
         if let Some(headers) = response["headers"].as_object() {
             let names: Vec<_> = headers.keys().map(|name| format!("`{name}`")).collect();
@@ -136,13 +146,13 @@ fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
         }
     }
     if !problems.is_empty() {
-        writeln!(page, "- Problems: {}", links(&problems))?;
+        writeln!(page, "- Problems: {}", problem_links(&problems))?;
     }
     Ok(())
 }
 
 /// The media types, each with the name of the shape where it has one.
-fn contents(content: &Map<String, Value>) -> String {
+fn format_media_types(content: &Map<String, Value>) -> String {
     let shown = content.iter().map(|(media_type, content)| {
         let schema = &content["schema"];
         let one_of = schema["oneOf"].as_array().into_iter().flatten();
@@ -159,7 +169,7 @@ fn contents(content: &Map<String, Value>) -> String {
     shown.collect::<Vec<_>>().join(", ")
 }
 
-fn links(problems: &[String]) -> String {
+fn problem_links(problems: &[String]) -> String {
     let links = problems.iter().map(|name| format!("[`{name}`](../problems/{name}.md)"));
     links.collect::<Vec<_>>().join(", ")
 }
@@ -169,18 +179,18 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 }
 
 #[test]
-fn the_committed_page_of_flags_is_the_help_of_the_binaries() -> anyhow::Result<()> {
-    let mut page = ABOVE_FLAGS.to_owned();
+fn committed_flags_page_matches_help_output() -> anyhow::Result<()> {
+    let mut page = FLAGS_INTRODUCTION.to_owned();
     for binary in ["confman-node", "confman-operator"] {
         write!(page, "\n## {binary}\n")?;
         write_command(&mut page, &[binary])?;
     }
-    hold("reference/flags.md", &page)
+    ensure_page_is_current("reference/flags.md", &page)
 }
 
 /// A section for each subcommand of `command`, or for itself if it has none.
 fn write_command(page: &mut String, command: &[&str]) -> anyhow::Result<()> {
-    let mut process = Command::new(beside_this_program(command[0])?);
+    let mut process = Command::new(workspace_binary(command[0])?);
     let output = process.args(&command[1..]).arg("-h").env_clear().output()?;
     anyhow::ensure!(output.status.success(), "{command:?} -h: {output:?}");
     // Long flags have their description on the next line.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use confman_e2e::harness::kubectl::text_at;
 use confman_e2e::harness::nodes::{LocalNodes, Options};
-use confman_e2e::harness::people::{AUTHOR, People, REVIEWER};
+use confman_e2e::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
 use confman_e2e::harness::processes::Process;
 use confman_e2e::harness::repository_root;
 use serde_json::{Map, Value, json};
@@ -18,18 +18,18 @@ use crate::service_accounts::send;
 const KEYS: usize = 1001;
 
 #[tokio::test]
-async fn the_examples_print_each_change_across_a_restart_and_a_token_rotation() -> anyhow::Result<()> {
-    let folder = tempfile::tempdir()?;
-    let people = People::new();
-    let mut options = Options::new(folder.path(), 1)?;
-    options.identity = people.identity()?;
+async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let issuer = TokenIssuer::new();
+    let mut options = Options::new(dir.path(), 1)?;
+    options.identity = issuer.identity()?;
     let mut nodes = LocalNodes::start(&options).await?;
-    let subject = |name: &str| format!("user:{}/{name}", People::REALM);
+    let subject = |name: &str| format!("user:{}/{name}", TokenIssuer::REALM);
     let admin = format!("x-api-key: {}", nodes.api_key);
-    let bearer = |name: &str| format!("authorization: Bearer {}", people.token(name));
+    let bearer = |name: &str| format!("authorization: Bearer {}", issuer.token(name));
     let roles = json!({"viewer": [subject("old"), subject("new")], "publisher": [subject(AUTHOR), subject(REVIEWER)]});
     let namespace = json!({"path": "/apps", "settings": {"governance": {"roles": roles}}});
-    call(&nodes, &admin, "POST /api/v1/namespaces", &namespace).await?;
+    send_expecting_success(&nodes, &admin, "POST /api/v1/namespaces", &namespace).await?;
     let mut view: Map<_, _> = (0..KEYS)
         .map(|number| (format!("key-{number}"), json!(number)))
         .collect();
@@ -38,9 +38,9 @@ async fn the_examples_print_each_change_across_a_restart_and_a_token_rotation() 
         .map(|(key, value)| json!({"key": key, "value": value}))
         .collect();
     let request = json!({"namespace": "/apps", "changes": changes});
-    let opened = call(&nodes, &bearer(AUTHOR), "POST /api/v1/publish-requests", &request).await?;
+    let opened = send_expecting_success(&nodes, &bearer(AUTHOR), "POST /api/v1/publish-requests", &request).await?;
     let approve = format!("POST /api/v1/publish-requests/{}/approve", text_at(&opened, "/id"));
-    call(
+    send_expecting_success(
         &nodes,
         &bearer(REVIEWER),
         &approve,
@@ -48,34 +48,39 @@ async fn the_examples_print_each_change_across_a_restart_and_a_token_rotation() 
     )
     .await?;
 
-    let token_file = folder.path().join("token");
-    std::fs::write(&token_file, people.token("old"))?;
-    let mut examples = start(folder.path(), &nodes.http[0], &token_file)?;
+    let token_file = dir.path().join("token");
+    std::fs::write(&token_file, issuer.token("old"))?;
+    let mut examples = start_examples(dir.path(), &nodes.http[0], &token_file)?;
     wait_until_printed(&mut examples, &view).await?;
 
     view.insert("inherited".to_owned(), json!({"retries": 3}));
-    call(&nodes, &admin, "PUT /api/v1/config/inherited", &view["inherited"]).await?;
+    send_expecting_success(&nodes, &admin, "PUT /api/v1/config/inherited", &view["inherited"]).await?;
     wait_until_printed(&mut examples, &view).await?;
 
-    std::fs::write(&token_file, people.token("new"))?;
+    std::fs::write(&token_file, issuer.token("new"))?;
     let roles = json!({"roles": {"viewer": [subject("new")]}});
-    call(&nodes, &admin, "PUT /api/v1/namespaces/apps:roles", &roles).await?;
+    send_expecting_success(&nodes, &admin, "PUT /api/v1/namespaces/apps:roles", &roles).await?;
     nodes.restart(0).await?;
     view.insert("key-999".to_owned(), json!("on the second page"));
-    call(&nodes, &admin, "PUT /api/v1/config/apps/key-999", &view["key-999"]).await?;
+    send_expecting_success(&nodes, &admin, "PUT /api/v1/config/apps/key-999", &view["key-999"]).await?;
     wait_until_printed(&mut examples, &view).await
 }
 
-async fn call(nodes: &LocalNodes, credential: &str, line: &str, body: &Value) -> anyhow::Result<Value> {
-    let (status, answer) = send(&nodes.http[0], credential, line, Some(body)).await?;
-    anyhow::ensure!(matches!(status, 200 | 201), "{line}: {status} {answer}");
-    Ok(answer)
+async fn send_expecting_success(
+    nodes: &LocalNodes,
+    credential: &str,
+    line: &str,
+    body: &Value,
+) -> anyhow::Result<Value> {
+    let (status, response) = send(&nodes.http[0], credential, line, Some(body)).await?;
+    anyhow::ensure!(matches!(status, 200 | 201), "{line}: {status} {response}");
+    Ok(response)
 }
 
-fn start(folder: &Path, node: &str, token_file: &Path) -> anyhow::Result<Vec<Process>> {
+fn start_examples(dir: &Path, node: &str, token_file: &Path) -> anyhow::Result<Vec<Process>> {
     let examples = repository_root().join("docs/examples");
     // `go run` would leave its child behind when it is killed.
-    let binary = folder.join("watch");
+    let binary = dir.join("watch");
     let mut build = Command::new(repository_root().join("e2e/scripts/go"));
     build.args(["build", "-o"]).arg(&binary).arg(examples.join("watch.go"));
     let outcome = build.output().context("run go")?;
@@ -90,7 +95,7 @@ fn start(folder: &Path, node: &str, token_file: &Path) -> anyhow::Result<Vec<Pro
     ];
     let started = commands.into_iter().map(|(name, mut command)| {
         command.arg(format!("http://{node}")).arg("/apps").arg(token_file);
-        Process::start(name, command.env("no_proxy", "*"), folder)
+        Process::start(name, command.env("no_proxy", "*"), dir)
     });
     started.collect()
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 /// Argo CD retries a refused sync at the same revision, and starts no other meanwhile.
 #[test]
-fn the_argo_cd_application_lets_a_new_commit_replace_a_refused_one() -> anyhow::Result<()> {
+fn argo_cd_application_retries_with_newest_commit() -> anyhow::Result<()> {
     let manifest = std::fs::read(repository_root().join("manifests/gitops/argocd/application.yaml"))?;
     let application: Value = serde_yaml::from_slice(&manifest)?;
     let retry = &application["spec"]["syncPolicy"]["retry"];
@@ -22,27 +22,27 @@ fn the_argo_cd_application_lets_a_new_commit_replace_a_refused_one() -> anyhow::
 
 #[test]
 #[ignore = "starts a Kubernetes with real pods, and builds Argo CD's code: `make gitops`"]
-fn what_is_in_git_reaches_people_and_stays_as_it_was_applied() -> anyhow::Result<()> {
+fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {
     let console = Console::default();
     let name = format!("confman-gitops-{}", std::process::id());
-    let kubernetes = Kubernetes::known(Origin::Local, &name)?;
-    kubernetes.end_with_this_process()?;
-    let played = play(&console, &name);
-    played.and(kubernetes.down(&console))
+    let kubernetes = Kubernetes::new(Origin::Local, &name)?;
+    kubernetes.remove_on_process_exit()?;
+    let result = run_gitops_tests(&console, &name);
+    result.and(kubernetes.down(&console))
 }
 
-fn play(console: &Console, name: &str) -> anyhow::Result<()> {
+fn run_gitops_tests(console: &Console, name: &str) -> anyhow::Result<()> {
     let kubernetes = Kubernetes::up(console, Origin::Local, name)?;
-    story::begin(console, &kubernetes)?;
+    story::run_setup(console, &kubernetes)?;
     let kubectl = &kubernetes.kubectl;
     let kubeconfig = kubectl.kubeconfig.as_ref().context("a local one has a kubeconfig")?;
     // The tests call kubectl by its name.
-    let folder = kubectl.program.parent().context("kubectl is in a folder")?;
+    let dir = kubectl.program.parent().context("kubectl is in a folder")?;
     let path = std::env::var("PATH").context("read PATH")?;
     let status = Command::new("go")
         .args("test -trimpath -count=1 -p=1 -v -timeout=20m -run=ArgoCD|Flux ./...".split(' '))
         .current_dir(repository_root().join("e2e/gitops"))
-        .env("PATH", format!("{}:{path}", folder.display()))
+        .env("PATH", format!("{}:{path}", dir.display()))
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)
         // As e2e/kube is built, whose packages serve here too.
         .env("CGO_ENABLED", "0")

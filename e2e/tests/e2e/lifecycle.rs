@@ -8,16 +8,16 @@ use confman_e2e::story;
 
 #[test]
 #[ignore = "takes minutes on a Kubernetes with real pods: `make lifecycle`"]
-fn a_cluster_outlives_its_nodes_volumes_and_versions() -> anyhow::Result<()> {
+fn cluster_survives_upgrade_failures_and_restore() -> anyhow::Result<()> {
     let released = released_binaries()?;
     let name = format!("confman-life-{}", std::process::id());
-    Kubernetes::lent(
+    Kubernetes::with_temporary_cluster(
         &Console::default(),
         &name,
         Origin::from_environment()?,
         |console, kubernetes| {
-            let mut stage = story::play_released(console, kubernetes, released)?;
-            stage.play(story::LIFECYCLE)
+            let mut demo = story::run_demo_on_release(console, kubernetes, released)?;
+            demo.run_steps(story::LIFECYCLE_STEPS)
         },
     )
 }

@@ -16,7 +16,7 @@ pub(crate) fn expect_resources_to_be_stored_unchanged(kubectl: &Kubectl, release
     if recorded.is_empty() {
         return Ok(());
     }
-    kubectl.quiet(&["create", "namespace", NAMESPACE])?;
+    kubectl.run_silently(&["create", "namespace", NAMESPACE])?;
     let mut objects = recorded.clone();
     for object in &mut objects {
         // Without owner references, whose UIDs are of another cluster.
@@ -44,18 +44,18 @@ fn send(kubectl: &Kubectl, command: &[&str], objects: &[Value]) -> anyhow::Resul
     std::fs::write(&file, list.to_string())?;
     let path = file.path().to_str().context("the path is not UTF-8")?;
     let options = ["-n", NAMESPACE, "--validate=strict", "-o", "json", "-f", path];
-    let printed = kubectl.quiet(&[command, &options].concat())?;
+    let printed = kubectl.run_silently(&[command, &options].concat())?;
     let stored = serde_json::Deserializer::from_str(&printed).into_iter();
     Ok(stored.collect::<Result<_, _>>()?)
 }
 
 #[test]
 #[ignore = "replaces the recording; needs the released binaries and real pods"]
-fn record_the_released_resources() -> anyhow::Result<()> {
+fn record_released_resources() -> anyhow::Result<()> {
     let binaries = released_binaries()?;
     let path = Release::of_binaries(&binaries)?.file("resources.json");
     let name = format!("confman-record-{}", std::process::id());
-    Kubernetes::lent(&Console::default(), &name, Origin::Local, |console, kubernetes| {
+    Kubernetes::with_temporary_cluster(&Console::default(), &name, Origin::Local, |console, kubernetes| {
         let resources = story::record_resources(console, kubernetes, binaries)?;
         Ok(std::fs::write(path, serde_json::to_string_pretty(&resources)? + "\n")?)
     })

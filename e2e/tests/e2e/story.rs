@@ -1,40 +1,45 @@
 //! The demo's story on real pods, each step asserted, in a Kubernetes of its own that is gone afterwards.
 
-use confman_e2e::harness::console::{Console, seconds};
+use confman_e2e::harness::console::{Console, format_duration};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
-use confman_e2e::harness::processes::{Resident, memory_of};
+use confman_e2e::harness::processes::{MemoryUsage, find_memory_usage};
 use confman_e2e::story;
 
 /// Changes that are published to measure the way from approval to read.
-const MEASURED: usize = 11;
+const LATENCY_SAMPLES: usize = 11;
 
 #[test]
 #[ignore = "starts a Kubernetes with real pods: `make e2e` or `make test`"]
-fn a_change_goes_from_request_to_read_and_survives_its_leader() -> anyhow::Result<()> {
+fn demo_scenario_passes_on_real_pods() -> anyhow::Result<()> {
     let name = format!("confman-e2e-{}", std::process::id());
-    Kubernetes::lent(&Console::default(), &name, Origin::from_environment()?, tell)
+    Kubernetes::with_temporary_cluster(
+        &Console::default(),
+        &name,
+        Origin::from_environment()?,
+        run_demo_and_checks,
+    )
 }
 
-fn tell(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
-    let stage = story::play(console, kubernetes)?;
-    console.note(&story::quick_start(&stage)?);
-    console.note(&story::loosen(&stage)?);
-    console.note(&story::change_while_it_is_read(&stage)?);
-    let durations = story::measure_approval_to_read(&stage, MEASURED)?;
+fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
+    let demo = story::run_demo(console, kubernetes)?;
+    console.note(&story::run_quick_start(&demo)?);
+    console.note(&story::loosen_governance(&demo)?);
+    console.note(&story::reconfigure_during_reads(&demo)?);
+    let durations = story::measure_approval_to_read(&demo, LATENCY_SAMPLES)?;
     let median = story::median(&durations);
     let slowest = durations.iter().max().copied().unwrap_or_default();
     console.note(&format!(
-        "approval with kubectl to HTTP read, {MEASURED} times: p50 {}, slowest {}",
-        seconds(median),
-        seconds(slowest)
+        "approval with kubectl to HTTP read, {LATENCY_SAMPLES} times: p50 {}, slowest {}",
+        format_duration(median),
+        format_duration(slowest)
     ));
     if kubernetes.origin == Origin::Local {
-        for program in ["operator", "node"] {
-            let command = format!("/confman-{program} run");
-            for Resident { now_kib, peak_kib } in memory_of(&command, &kubernetes.name)? {
+        for binary in ["operator", "node"] {
+            let command = format!("/confman-{binary} run");
+            for MemoryUsage { now_kib, peak_kib } in find_memory_usage(&command, &kubernetes.name)? {
                 let (now, peak) = (now_kib / 1024, peak_kib / 1024);
                 console.note(&format!(
-                    "memory of a confman-{program}: {now} MiB, at most {peak} MiB so far"
+                    "memory of a confman-{binary}: {now} MiB, at most {peak} MiB so far"
                 ));
             }
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+pub use crate::compat::imports::*;
 use crate::source::{self, Module};
 use crate::{Finding, TrackedFile};
 
@@ -9,17 +10,17 @@ use crate::{Finding, TrackedFile};
 type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>;
 
 /// Every file that uses the `path` attribute, or includes source that no build script generated.
-pub fn includes(files: &[TrackedFile]) -> Vec<Finding> {
+pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
     let is_include = |tokens: &[&str]| {
         matches!(
             tokens,
             ["#", "[", "path", "=", ..] | [",", "path", "=", "\"", ")", "]", ..] | ["include", "!", "(", "\"", ..]
         )
     };
-    let sources = files.iter().filter(|file| file.is("rs"));
+    let sources = files.iter().filter(|file| file.has_extension("rs"));
     sources
         .filter(|file| {
-            let tokens = source::tokens(&file.text);
+            let tokens = source::tokenize(&file.text);
             (0..tokens.len()).any(|at| is_include(&tokens[at..]))
         })
         .map(|file| Finding::new(&file.path, 0, "includes source by path: share it through a library"))
@@ -29,10 +30,10 @@ pub fn includes(files: &[TrackedFile]) -> Vec<Finding> {
 /// The shortest import cycle through each top-level module of the libraries and binaries among `roots`.
 ///
 /// Code under `#[cfg(test)]` is ignored, and so are `#[doc(hidden)]` re-exports, which only keep old paths compiling.
-pub fn cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
+pub fn check_cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for root in roots.iter().filter(|root| root.contains("/src/")) {
-        let graph = graph(&source::modules(files, root, false));
+        let graph = import_graph(&source::modules(files, root, false));
         let mut reported = BTreeSet::new();
         for cycle in graph.keys().filter_map(|start| shortest_cycle(&graph, start)) {
             if reported.insert(cycle.iter().copied().collect::<BTreeSet<_>>()) {
@@ -47,7 +48,7 @@ pub fn cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     findings
 }
 
-fn graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
+fn import_graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
     let Some((root, modules)) = modules.split_first() else {
         return Graph::new();
     };
@@ -55,23 +56,24 @@ fn graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
     let tops = modules.iter().filter_map(|module| module.path.first());
     let mut providers: BTreeMap<&str, &str> = tops.map(|top| (*top, *top)).collect();
     for at in (0..root.tokens.len()).filter(|at| root.tokens[*at] == "use") {
-        for (path, name) in expand(&mut &root.tokens[at + 1..], Vec::new()) {
-            let path = absolute(&[], &path);
+        for (path, name) in expand_use_tree(&mut &root.tokens[at + 1..], Vec::new()) {
+            let path = absolute_path(&[], &path);
             let Some(provider) = path.first().and_then(|top| providers.get(top).copied()) else {
                 continue;
             };
             let globbed = modules
                 .iter()
                 .filter(|module| name == "*" && path.split_last().is_some_and(|(_, parent)| parent == module.path));
-            for name in globbed.flat_map(exported).chain([name]) {
+            for name in globbed.flat_map(exported_names).chain([name]) {
                 providers.entry(name).or_insert(provider);
             }
         }
     }
     let mut graph = Graph::new();
-    for module in modules {
-        for path in paths(&module.tokens) {
-            let provider = absolute(&module.path, &path)
+    // `compat` only keeps released paths compiling.
+    for module in modules.iter().filter(|module| module.path[0] != "compat") {
+        for path in crate_paths(&module.tokens) {
+            let provider = absolute_path(&module.path, &path)
                 .first()
                 .and_then(|name| providers.get(name));
             if let Some(provider) = provider.filter(|provider| **provider != module.path[0]) {
@@ -83,9 +85,9 @@ fn graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
 }
 
 /// The names that a glob import of `module` can bring in.
-fn exported<'a>(module: &Module<'a>) -> Vec<&'a str> {
+fn exported_names<'a>(module: &Module<'a>) -> Vec<&'a str> {
     let names = (0..module.tokens.len()).flat_map(|at| match module.tokens[at..] {
-        ["pub" | ")", "use", ref tree @ ..] => expand(&mut &*tree, Vec::new())
+        ["pub" | ")", "use", ref tree @ ..] => expand_use_tree(&mut &*tree, Vec::new())
             .into_iter()
             .map(|(_, name)| name)
             .collect(),
@@ -100,7 +102,7 @@ fn exported<'a>(module: &Module<'a>) -> Vec<&'a str> {
 }
 
 /// Every path that starts with `crate` or `super`, in a `use` or inline.
-fn paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
+fn crate_paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
     let mut found = Vec::new();
     loop {
         match tokens {
@@ -109,7 +111,11 @@ fn paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
                 tokens = &tokens[source::item_length(tokens)..];
             }
             ["crate" | "super", "::", ..] => {
-                found.extend(expand(&mut tokens, Vec::new()).into_iter().map(|(path, _)| path));
+                found.extend(
+                    expand_use_tree(&mut tokens, Vec::new())
+                        .into_iter()
+                        .map(|(path, _)| path),
+                );
             }
             [_, rest @ ..] => tokens = rest,
         }
@@ -117,7 +123,7 @@ fn paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
 }
 
 /// Consumes a path or use tree, and returns each path in it with the name that it binds.
-fn expand<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a str>, &'a str)> {
+fn expand_use_tree<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a str>, &'a str)> {
     while let [segment, "::", rest @ ..] = *tokens {
         path.push(segment);
         *tokens = rest;
@@ -134,7 +140,7 @@ fn expand<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a s
                         break;
                     }
                     "," => *tokens = rest,
-                    _ => found.extend(expand(tokens, path.clone())),
+                    _ => found.extend(expand_use_tree(tokens, path.clone())),
                 }
             }
             found
@@ -152,7 +158,7 @@ fn expand<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a s
 }
 
 /// `path`, written in `module`, from the crate root.
-fn absolute<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
+fn absolute_path<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
     let mut resolved = module.to_vec();
     for segment in path {
         match *segment {
@@ -168,14 +174,14 @@ fn absolute<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
 /// The modules of the cycle, with `start` first and last.
 fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     let mut seen = BTreeSet::new();
-    let mut waiting = VecDeque::from([vec![start]]);
-    while let Some(path) = waiting.pop_front() {
+    let mut pending = VecDeque::from([vec![start]]);
+    while let Some(path) = pending.pop_front() {
         for next in graph.get(path.last()?).into_iter().flat_map(BTreeMap::keys) {
             let longer = [&path[..], &[*next]].concat();
             if *next == start {
                 return Some(longer);
             } else if seen.insert(next) {
-                waiting.push_back(longer);
+                pending.push_back(longer);
             }
         }
     }
@@ -197,11 +203,14 @@ mod tests {
             TrackedFile::new("x/src/c.rs", "use crate::a;"),
         ];
         let roots = BTreeSet::from(["x/src/lib.rs".to_owned()]);
-        cycles(&files, &roots).into_iter().map(|finding| finding.text).collect()
+        check_cycles(&files, &roots)
+            .into_iter()
+            .map(|finding| finding.text)
+            .collect()
     }
 
     #[test]
-    fn a_cycle_is_found_however_the_import_is_written() {
+    fn cycle_is_found_in_every_import_syntax() {
         for b in [
             "use crate::a::A;",
             "use crate::{Foreign, b::{self, B}, a::{A, Z}};",
@@ -220,13 +229,13 @@ mod tests {
     }
 
     #[test]
-    fn a_longer_cycle_is_reported_once_with_its_files() {
+    fn longer_cycle_is_reported_once_with_files() {
         let expected = ["import cycle: a (x/src/a.rs) -> b (x/src/b/child.rs) -> c (x/src/c.rs) -> a"];
         assert_eq!(findings("mod child;", "use super::super::c;"), expected);
     }
 
     #[test]
-    fn comments_tests_and_old_paths_are_no_imports() {
+    fn comments_tests_and_hidden_reexports_are_ignored() {
         for b in [
             "/// [`crate::a`]\nconst S: &str = \"crate::a\";",
             "#[cfg(test)] mod child;",
@@ -249,7 +258,11 @@ mod tests {
             ("include!(concat!(env!(\"OUT_DIR\"), \"/a.rs\"));", 0),
             ("// #[path = \"a.rs\"]\nfn f() { warn!(error, path = \"/\"); }", 0),
         ] {
-            assert_eq!(includes(&[TrackedFile::new("a.rs", text)]).len(), expected, "{text}");
+            assert_eq!(
+                check_includes(&[TrackedFile::new("a.rs", text)]).len(),
+                expected,
+                "{text}"
+            );
         }
     }
 }

@@ -3,12 +3,15 @@
 //!
 //! Each check is a pure function from the tracked files to findings, so that its tests plant a violation as text.
 
-pub mod arrows;
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
+pub mod cited_tests;
+pub mod dead_files;
+pub mod dependencies;
 pub mod imports;
 pub mod links;
 pub mod names;
-pub mod proofs;
-pub mod reach;
 pub mod scripts;
 mod source;
 pub mod words;
@@ -17,6 +20,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+pub use self::compat::root::*;
 use anyhow::Context as _;
 
 /// One tracked file. Paths are relative to the repository's root, with `/`.
@@ -46,7 +50,7 @@ impl TrackedFile {
     }
 
     /// True for a file with this ending, given without the dot.
-    pub fn is(&self, extension: &str) -> bool {
+    pub fn has_extension(&self, extension: &str) -> bool {
         Path::new(&self.path)
             .extension()
             .is_some_and(|found| found == extension)
@@ -86,8 +90,8 @@ impl fmt::Display for Finding {
 
 /// The repository's root.
 pub fn repository_root() -> PathBuf {
-    let crate_folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    crate_folder.ancestors().nth(2).unwrap_or(crate_folder).to_path_buf()
+    let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
+    crate_dir.ancestors().nth(2).unwrap_or(crate_dir).to_path_buf()
 }
 
 /// Every file that git tracks and that exists, new ones that are not ignored included.

@@ -8,7 +8,7 @@ use super::{Finding, TrackedFile};
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let by_path: BTreeMap<&str, &TrackedFile> = files.iter().map(|file| (file.path.as_str(), file)).collect();
     let targets = make_targets(by_path.get("Makefile").map_or("", |file| file.text.as_str()));
-    let pages = files.iter().filter(|file| file.is("md"));
+    let pages = files.iter().filter(|file| file.has_extension("md"));
     pages.flat_map(|page| check_page(page, &by_path, &targets)).collect()
 }
 
@@ -16,7 +16,7 @@ fn check_page(page: &TrackedFile, files: &BTreeMap<&str, &TrackedFile>, targets:
     let mut findings = Vec::new();
     let mut in_code = false;
     for (number, line) in (1..).zip(page.text.lines()) {
-        for target in named_targets(line, in_code).filter(|target| !targets.contains(target)) {
+        for target in mentioned_make_targets(line, in_code).filter(|target| !targets.contains(target)) {
             findings.push(Finding::new(&page.path, number, format!("there is no `make {target}`")));
         }
         if line.trim_start().starts_with("```") {
@@ -25,8 +25,8 @@ fn check_page(page: &TrackedFile, files: &BTreeMap<&str, &TrackedFile>, targets:
         if in_code {
             continue;
         }
-        for link in links(line) {
-            if let Some(problem) = broken(page, link, files) {
+        for link in link_targets(line) {
+            if let Some(problem) = link_problem(page, link, files) {
                 findings.push(Finding::new(&page.path, number, format!("link {link}: {problem}")));
             }
         }
@@ -35,7 +35,7 @@ fn check_page(page: &TrackedFile, files: &BTreeMap<&str, &TrackedFile>, targets:
 }
 
 /// Targets of inline links and of reference definitions.
-fn links(line: &str) -> Vec<&str> {
+fn link_targets(line: &str) -> Vec<&str> {
     let mut found: Vec<_> = line
         .split("](")
         .skip(1)
@@ -49,7 +49,7 @@ fn links(line: &str) -> Vec<&str> {
     found
 }
 
-fn broken(page: &TrackedFile, link: &str, files: &BTreeMap<&str, &TrackedFile>) -> Option<&'static str> {
+fn link_problem(page: &TrackedFile, link: &str, files: &BTreeMap<&str, &TrackedFile>) -> Option<&'static str> {
     if link.contains("://") || link.starts_with("mailto:") {
         return None;
     }
@@ -64,12 +64,12 @@ fn broken(page: &TrackedFile, link: &str, files: &BTreeMap<&str, &TrackedFile>) 
     let Some(target) = target else {
         return Some("leads out of the repository");
     };
-    let folder = format!("{target}/");
-    let is_folder = files.keys().any(|known| known.starts_with(&folder));
+    let dir = format!("{target}/");
+    let is_dir = files.keys().any(|known| known.starts_with(&dir));
     match (files.get(target.as_str()), heading) {
-        (Some(file), Some(heading)) if !headings(&file.text).contains(heading) => Some("no such heading"),
+        (Some(file), Some(heading)) if !heading_anchors(&file.text).contains(heading) => Some("no such heading"),
         (Some(_), _) => None,
-        (None, None) if is_folder => None,
+        (None, None) if is_dir => None,
         (None, _) => Some("no such file"),
     }
 }
@@ -89,7 +89,7 @@ fn resolve(page: &str, link: &str) -> Option<String> {
 }
 
 /// Anchors of the headings, as GitHub makes them.
-fn headings(text: &str) -> BTreeSet<String> {
+fn heading_anchors(text: &str) -> BTreeSet<String> {
     let titles = text
         .lines()
         .filter(|line| line.starts_with('#'))
@@ -113,7 +113,7 @@ fn make_targets(makefile: &str) -> BTreeSet<&str> {
 }
 
 /// The words after `make` in code spans, and in code blocks at the start of a command.
-fn named_targets(line: &str, in_code: bool) -> impl Iterator<Item = &str> {
+fn mentioned_make_targets(line: &str, in_code: bool) -> impl Iterator<Item = &str> {
     let spans = line.split("`make ").skip(1);
     let command = line
         .trim_start()
@@ -141,14 +141,14 @@ mod tests {
     }
 
     #[test]
-    fn good_links_pass() {
+    fn valid_links_and_targets_pass() {
         let text = "# Top\n[a](adr/0001-pure-core.md) [b](../docs/adr) [c](https://example.org) [d](#top)\n\
                     [e](adr/0001-pure-core.md#1-a-pure-core)\n[f]: ../Makefile\nRun `make test`.\n```\nmake build\n[x](y)\n```\n";
         assert_eq!(findings(text), Vec::<String>::new());
     }
 
     #[test]
-    fn a_link_to_nothing_is_found() {
+    fn link_to_missing_file_is_reported() {
         assert_eq!(
             findings("see [a](adr/0002.md)\n"),
             ["docs/page.md:1: link adr/0002.md: no such file"]
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_missing_heading_is_found() {
+    fn link_to_missing_heading_is_reported() {
         assert_eq!(
             findings("# Top\n[a](#bottom)\n"),
             ["docs/page.md:2: link #bottom: no such heading"]
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_out_of_the_repository_is_found() {
+    fn link_outside_repository_is_reported() {
         assert_eq!(
             findings("[a](../../x)\n"),
             ["docs/page.md:1: link ../../x: leads out of the repository"]
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_make_target_is_found() {
+    fn unknown_make_target_is_reported() {
         assert_eq!(
             findings("Run `make tset`.\n"),
             ["docs/page.md:1: there is no `make tset`"]

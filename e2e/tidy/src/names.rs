@@ -6,11 +6,11 @@ use super::{Finding, TrackedFile};
 #[doc(hidden)]
 pub const MOST_LINES: usize = 600;
 
-const VAGUE: [&str; 8] = [
+const VAGUE_NAMES: [&str; 8] = [
     "utils", "util", "helpers", "helper", "common", "manager", "misc", "stuff",
 ];
 
-const TOP: &[&str] = &[
+const ALLOWED_TOP_LEVEL: &[&str] = &[
     ".ci",
     ".config",
     ".dockerignore",
@@ -45,15 +45,18 @@ fn check_file(file: &TrackedFile) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut report = |line, text: &str| findings.push(Finding::new(&file.path, line, text));
     let top = file.path.split('/').next().unwrap_or(&file.path);
-    if !TOP.contains(&top) {
+    if !ALLOWED_TOP_LEVEL.contains(&top) {
         report(0, "does not belong at the top of the repository");
     }
     let stems = file.path.split('/').map(|part| part.split('.').next().unwrap_or(part));
     // `common.proto` is the conventional name for shared messages.
-    if let Some(vague) = stems.into_iter().find(|stem| VAGUE.contains(stem) && !file.is("proto")) {
+    if let Some(vague) = stems
+        .into_iter()
+        .find(|stem| VAGUE_NAMES.contains(stem) && !file.has_extension("proto"))
+    {
         report(0, &format!("{vague:?} says nothing: name it after its job"));
     }
-    if !file.is("rs") {
+    if !file.has_extension("rs") {
         return findings;
     }
     if file.name() == "mod.rs" {
@@ -77,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proper_file_passes() {
+    fn conforming_file_passes() {
         assert_eq!(
             findings("node/src/propose.rs", "//! The one write path.\n"),
             Vec::<String>::new()
@@ -85,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_first_line_is_found() {
+    fn missing_module_comment_is_reported() {
         assert_eq!(
             findings("node/src/propose.rs", "use std::fmt;\n"),
             ["node/src/propose.rs:1: the first line says the file's job: `//! …`"]
@@ -93,14 +96,14 @@ mod tests {
     }
 
     #[test]
-    fn a_vague_name_is_found() {
+    fn vague_file_name_is_reported() {
         for path in ["node/src/utils.rs", "operator/src/common/names.rs", "e2e/helpers.sh"] {
             assert_eq!(findings(path, "//! Things.\n").len(), 1, "{path}");
         }
     }
 
     #[test]
-    fn a_mod_file_is_found() {
+    fn mod_rs_file_is_reported() {
         assert_eq!(
             findings("node/src/http/mod.rs", "//! Routes.\n"),
             ["node/src/http/mod.rs: use foo.rs beside foo/, not foo/mod.rs"]
@@ -108,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stray_file_at_the_top_is_found() {
+    fn stray_top_level_file_is_reported() {
         assert_eq!(
             findings("notes.txt", "")[0],
             "notes.txt: does not belong at the top of the repository"

@@ -3,7 +3,7 @@
 use super::{Finding, TrackedFile};
 
 const SHEBANG: &str = "#!/usr/bin/env bash";
-const STRICT: &str = "set -euo pipefail";
+const STRICT_MODE: &str = "set -euo pipefail";
 
 /// Every finding about shell scripts; a script is what ends in `.sh` or begins with a shell's shebang.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
@@ -17,7 +17,7 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
 /// True for a shell script.
 pub fn is_script(file: &TrackedFile) -> bool {
     let first = file.text.lines().next().unwrap_or_default();
-    file.is("sh") || (first.starts_with("#!") && first.ends_with("sh"))
+    file.has_extension("sh") || (first.starts_with("#!") && first.ends_with("sh"))
 }
 
 fn check_script(file: &TrackedFile) -> Vec<Finding> {
@@ -34,8 +34,8 @@ fn check_script(file: &TrackedFile) -> Vec<Finding> {
         .text
         .lines()
         .find(|line| !line.is_empty() && !line.starts_with('#'));
-    if first_command != Some(STRICT) {
-        report(0, &format!("the first command is `{STRICT}`"));
+    if first_command != Some(STRICT_MODE) {
+        report(0, &format!("the first command is `{STRICT_MODE}`"));
     }
     if !file.executable {
         report(0, "git does not record it as executable: `git add --chmod=+x`");
@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strict_script_passes() {
+    fn strict_script_passes() {
         assert_eq!(
             findings("#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n", true),
             Vec::<String>::new()
@@ -62,13 +62,13 @@ mod tests {
     }
 
     #[test]
-    fn each_slip_is_found() {
-        let fine = "#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n";
+    fn each_script_violation_is_reported() {
+        let valid = "#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n";
         let cases = [
-            (fine.replace("/usr/bin/env bash", "/bin/sh"), true),
-            (fine.replace("# Does it.\n", ""), true),
-            (fine.replace("set -euo pipefail", "set -e"), true),
-            (fine.to_owned(), false),
+            (valid.replace("/usr/bin/env bash", "/bin/sh"), true),
+            (valid.replace("# Does it.\n", ""), true),
+            (valid.replace("set -euo pipefail", "set -e"), true),
+            (valid.to_owned(), false),
         ];
         for (text, executable) in cases {
             assert_eq!(findings(&text, executable).len(), 1, "{text}");
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_file_is_no_script() {
+    fn non_script_file_is_ignored() {
         assert_eq!(check(&[TrackedFile::new("README.md", "set -e\n")]), []);
     }
 }

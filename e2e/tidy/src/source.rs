@@ -12,16 +12,16 @@ pub(crate) struct Module<'a> {
 }
 
 /// Identifiers, `::` and single punctuation. Comments are dropped, and each string or character literal is `"`.
-pub(crate) fn tokens(text: &str) -> Vec<&str> {
+pub(crate) fn tokenize(text: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
         let word = rest
             .find(|c: char| !c.is_alphanumeric() && c != '_')
             .unwrap_or(rest.len());
-        let length = if let Some(length) = comment(rest) {
+        let length = if let Some(length) = comment_length(rest) {
             length
-        } else if let Some(length) = literal(rest, word) {
+        } else if let Some(length) = literal_length(rest, word) {
             found.push("\"");
             length
         } else {
@@ -36,7 +36,7 @@ pub(crate) fn tokens(text: &str) -> Vec<&str> {
 }
 
 /// Length of the comment at the start of `text`.
-fn comment(text: &str) -> Option<usize> {
+fn comment_length(text: &str) -> Option<usize> {
     if text.starts_with("//") {
         return Some(text.find('\n').unwrap_or(text.len()));
     }
@@ -53,7 +53,7 @@ fn comment(text: &str) -> Option<usize> {
 }
 
 /// Length of the string or character literal at the start of `text`, whose first `word` bytes are an identifier.
-fn literal(text: &str, word: usize) -> Option<usize> {
+fn literal_length(text: &str, word: usize) -> Option<usize> {
     if matches!(&text[..word], "r" | "br" | "cr") {
         let body = text[word..].trim_start_matches('#').strip_prefix('"')?;
         let start = text.len() - body.len();
@@ -99,13 +99,13 @@ pub(crate) fn modules<'a>(files: &'a [TrackedFile], root: &str, with_tests: bool
         Some(Module {
             file: &file.path,
             path,
-            tokens: tokens(&file.text),
+            tokens: tokenize(&file.text),
         })
     };
     let directory = root.rsplit_once('/').map_or("", |(directory, _)| directory);
     let mut found = Vec::new();
-    let mut waiting = Vec::from_iter(read(root, Vec::new()));
-    while let Some(mut module) = waiting.pop() {
+    let mut pending = Vec::from_iter(read(root, Vec::new()));
+    while let Some(mut module) = pending.pop() {
         let all = std::mem::take(&mut module.tokens);
         let mut rest = all.as_slice();
         loop {
@@ -119,10 +119,10 @@ pub(crate) fn modules<'a>(files: &'a [TrackedFile], root: &str, with_tests: bool
                 ["mod", name, next @ (";" | "{"), ..] => {
                     let (path, length) = ([&module.path[..], &[*name]].concat(), item_length(rest));
                     if *next == ";" {
-                        waiting.extend(read(&format!("{directory}/{}.rs", path.join("/")), path));
+                        pending.extend(read(&format!("{directory}/{}.rs", path.join("/")), path));
                     } else {
                         let (file, tokens) = (module.file, rest[3..length].to_vec());
-                        waiting.push(Module { file, path, tokens });
+                        pending.push(Module { file, path, tokens });
                     }
                     length
                 }
@@ -143,9 +143,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_literals_hide_what_looks_like_code() {
+    fn code_in_comments_and_literals_is_ignored() {
         let text = r##"a /* b /* c */ d */ "e\"f" r#"g"h"# '"' '\'' b'}' &'i r#type // j
             k::l"##;
-        assert_eq!(tokens(text).join(" "), r#"a " " " " b " & ' i r # type k :: l"#);
+        assert_eq!(tokenize(text).join(" "), r#"a " " " " b " & ' i r # type k :: l"#);
     }
 }

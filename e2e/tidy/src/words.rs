@@ -3,13 +3,13 @@
 use super::{Finding, TrackedFile};
 
 // Written in two halves, so that this file does not find itself.
-const UNFINISHED: [&str; 4] = [
+const UNFINISHED_MARKERS: [&str; 4] = [
     concat!("TO", "DO"),
     concat!("FIX", "ME"),
     concat!("XX", "X"),
     concat!("HA", "CK"),
 ];
-const ELSEWHERE: [&str; 13] = [
+const BANNED_LOCATIONS: [&str; 13] = [
     concat!("index.", "crates.io"),
     concat!("static.", "crates.io"),
     concat!("proxy.", "golang.org"),
@@ -24,47 +24,47 @@ const ELSEWHERE: [&str; 13] = [
     concat!("/Us", "ers/"),
     concat!("/tmp", "/w/"),
 ];
-const CONFLICT: [&str; 3] = [
+const CONFLICT_MARKERS: [&str; 3] = [
     concat!("<<<<", "<<< "),
     concat!("||||", "||| "),
     concat!(">>>>", ">>> "),
 ];
 
 /// Files that tools write and that name registries by their nature.
-const GENERATED: [&str; 3] = ["Cargo.lock", "go.sum", "package-lock.json"];
+const LOCK_FILES: [&str; 3] = ["Cargo.lock", "go.sum", "package-lock.json"];
 
 /// The built console, which is mostly other people's code.
-const BUNDLE: &str = "node/console/dist/";
+const CONSOLE_BUNDLE: &str = "node/console/dist/";
 
 /// Every banned word, by line.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
-    let written = files
+    let checked = files
         .iter()
-        .filter(|file| !GENERATED.contains(&file.name()) && !file.path.starts_with(BUNDLE));
-    written.flat_map(check_file).collect()
+        .filter(|file| !LOCK_FILES.contains(&file.name()) && !file.path.starts_with(CONSOLE_BUNDLE));
+    checked.flat_map(check_file).collect()
 }
 
 fn check_file(file: &TrackedFile) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (number, line) in (1..).zip(file.text.lines()) {
         let mut report = |text: &str| findings.push(Finding::new(&file.path, number, text));
-        for word in UNFINISHED.into_iter().filter(|word| holds_word(line, word)) {
+        for word in UNFINISHED_MARKERS.into_iter().filter(|word| contains_word(line, word)) {
             report(&format!("{word}: finish it, or write an issue"));
         }
-        for text in ELSEWHERE.into_iter().filter(|text| line.contains(text)) {
+        for text in BANNED_LOCATIONS.into_iter().filter(|text| line.contains(text)) {
             report(&format!("{text} is not for a repository"));
         }
-        if CONFLICT.iter().any(|marker| line.starts_with(marker)) {
+        if CONFLICT_MARKERS.iter().any(|marker| line.starts_with(marker)) {
             report("left over from a merge");
         }
     }
     findings
 }
 
-fn holds_word(line: &str, word: &str) -> bool {
-    let joins = |letter: Option<char>| letter.is_some_and(|letter| letter.is_alphanumeric() || letter == '_');
+fn contains_word(line: &str, word: &str) -> bool {
+    let is_word_char = |letter: Option<char>| letter.is_some_and(|letter| letter.is_alphanumeric() || letter == '_');
     line.match_indices(word).any(|(start, _)| {
-        !joins(line[..start].chars().next_back()) && !joins(line[start + word.len()..].chars().next())
+        !is_word_char(line[..start].chars().next_back()) && !is_word_char(line[start + word.len()..].chars().next())
     })
 }
 
@@ -78,26 +78,26 @@ mod tests {
     }
 
     #[test]
-    fn each_banned_word_is_found_with_its_line() {
-        for word in UNFINISHED.into_iter().chain(ELSEWHERE) {
+    fn each_banned_word_is_reported_with_line() {
+        for word in UNFINISHED_MARKERS.into_iter().chain(BANNED_LOCATIONS) {
             assert_eq!(lines(&format!("fine\nbefore {word} after\n")), [2], "{word}");
         }
-        for marker in CONFLICT {
+        for marker in CONFLICT_MARKERS {
             assert_eq!(lines(&format!("{marker}HEAD\n")), [1], "{marker}");
         }
     }
 
     #[test]
-    fn part_of_another_word_is_not_found() {
+    fn banned_word_inside_longer_word_is_ignored() {
         assert_eq!(
-            lines(&format!("a{}S b_{} \n", UNFINISHED[0], UNFINISHED[3])),
+            lines(&format!("a{}S b_{} \n", UNFINISHED_MARKERS[0], UNFINISHED_MARKERS[3])),
             Vec::<usize>::new()
         );
     }
 
     #[test]
     fn lock_files_may_name_registries() {
-        let lock = TrackedFile::new("e2e/kube/go.sum", ELSEWHERE[2]);
+        let lock = TrackedFile::new("e2e/kube/go.sum", BANNED_LOCATIONS[2]);
         assert_eq!(check(&[lock]), []);
     }
 }

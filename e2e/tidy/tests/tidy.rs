@@ -2,26 +2,28 @@
 
 use std::process::Command;
 
-use confman_tidy::{self as tidy, Finding, arrows, imports, links, names, proofs, reach, scripts, words};
+use confman_tidy::{
+    self as tidy, Finding, cited_tests, dead_files, dependencies, imports, links, names, scripts, words,
+};
 
 #[test]
-fn names_and_first_lines_are_in_order() -> anyhow::Result<()> {
+fn file_names_and_headers_follow_conventions() -> anyhow::Result<()> {
     tidy::expect_none(names::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]
-fn no_file_holds_a_banned_word() -> anyhow::Result<()> {
+fn files_contain_no_banned_words() -> anyhow::Result<()> {
     tidy::expect_none(words::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]
-fn links_and_make_targets_in_pages_lead_somewhere() -> anyhow::Result<()> {
+fn documented_links_and_make_targets_exist() -> anyhow::Result<()> {
     tidy::expect_none(links::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]
-fn every_test_that_the_threat_model_names_exists() -> anyhow::Result<()> {
-    tidy::expect_none(proofs::check(&tidy::tracked_files(&tidy::repository_root())?))
+fn tests_cited_by_threat_model_exist() -> anyhow::Result<()> {
+    tidy::expect_none(cited_tests::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]
@@ -39,30 +41,30 @@ fn scripts_are_strict_bash() -> anyhow::Result<()> {
 }
 
 #[test]
-fn every_source_file_is_compiled_by_something() -> anyhow::Result<()> {
+fn every_source_file_belongs_to_some_target() -> anyhow::Result<()> {
     let root = tidy::repository_root();
-    let mut roots = arrows::Metadata::load(&root)?.roots(&root);
+    let mut roots = dependencies::Metadata::load(&root)?.roots(&root);
     let files = tidy::tracked_files(&root)?;
     let others = files.iter().filter(|file| file.path == "node/fuzz/Cargo.toml");
-    roots.extend(others.flat_map(reach::roots_of_manifest));
-    tidy::expect_none(reach::check(&files, &roots))
+    roots.extend(others.flat_map(dead_files::roots_of_manifest));
+    tidy::expect_none(dead_files::check(&files, &roots))
 }
 
 #[test]
 fn no_source_is_included_by_path() -> anyhow::Result<()> {
-    tidy::expect_none(imports::includes(&tidy::tracked_files(&tidy::repository_root())?))
+    tidy::expect_none(imports::check_includes(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]
 fn top_level_modules_have_no_import_cycle() -> anyhow::Result<()> {
     let root = tidy::repository_root();
-    let roots = arrows::Metadata::load(&root)?.roots(&root);
-    tidy::expect_none(imports::cycles(&tidy::tracked_files(&root)?, &roots))
+    let roots = dependencies::Metadata::load(&root)?.roots(&root);
+    tidy::expect_none(imports::check_cycles(&tidy::tracked_files(&root)?, &roots))
 }
 
 /// `deny.toml` cannot say this without listing every user of these crates.
 #[test]
-fn the_core_does_not_depend_on_an_io_runtime() -> anyhow::Result<()> {
+fn core_has_no_io_runtime_dependency() -> anyhow::Result<()> {
     let output = Command::new("cargo")
         .args("tree --package confman-core --edges no-dev --all-features --prefix none --offline".split(' '))
         .current_dir(tidy::repository_root())
@@ -75,15 +77,15 @@ fn the_core_does_not_depend_on_an_io_runtime() -> anyhow::Result<()> {
 }
 
 #[test]
-fn crates_depend_only_along_the_arrows() -> anyhow::Result<()> {
-    let metadata = arrows::Metadata::load(&tidy::repository_root())?;
-    tidy::expect_none(arrows::check(&metadata))
+fn crate_dependencies_follow_allowed_edges() -> anyhow::Result<()> {
+    let metadata = dependencies::Metadata::load(&tidy::repository_root())?;
+    tidy::expect_none(dependencies::check(&metadata))
 }
 
 /// A new dependency is a decision: it shows in review as a line of the snapshot (`make generate` writes it again).
 #[test]
 fn direct_dependencies_are_the_committed_ones() -> anyhow::Result<()> {
-    let metadata = arrows::Metadata::load(&tidy::repository_root())?;
+    let metadata = dependencies::Metadata::load(&tidy::repository_root())?;
     insta::assert_snapshot!("direct_dependencies", metadata.direct_dependencies());
     Ok(())
 }

@@ -48,13 +48,13 @@ fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> 
     lines.map(text).collect()
 }
 
-fn judge(lines: &[String], anchor: Option<&Anchor>) -> Report {
+fn verify_lines(lines: &[String], anchor: Option<&Anchor>) -> Report {
     let text = lines.join("\n") + "\n";
     verify(text.as_bytes(), anchor).expect("memory can be read")
 }
 
 /// Reviewed, superseded, rejected, withdrawn and unreviewed changes in two namespaces.
-fn world() -> World {
+fn sample_world() -> World {
     let mut world = World::with_payments(workflow(2));
     let roles: &[(Role, &[&str])] = &[(Role::Editor, &["ada"]), (Role::Publisher, &["bob", "carol"])];
     world
@@ -62,10 +62,10 @@ fn world() -> World {
         .expect("a declaration");
     for (at, id) in [(10, "r1"), (20, "r2"), (30, "r3"), (40, "r4")] {
         world.now = seconds(at);
-        let mut asked = spec("payments", "rate", id);
-        asked.reason = Some(format!("\"{id}\" \u{1f980} \u{7}\n"));
-        asked.on_behalf_of = ["eve".to_owned()].into();
-        world.submit_spec("ada", id, asked).expect("a submission");
+        let mut request_spec = spec("payments", "rate", id);
+        request_spec.reason = Some(format!("\"{id}\" \u{1f980} \u{7}\n"));
+        request_spec.on_behalf_of = ["eve".to_owned()].into();
+        world.submit_spec("ada", id, request_spec).expect("a submission");
     }
     world.now = seconds(50);
     world.approve("bob", "r1").expect("an approval");
@@ -80,78 +80,81 @@ fn world() -> World {
     world
 }
 
-fn whole() -> Vec<String> {
-    export(&world(), |_| true)
+fn full_export() -> Vec<String> {
+    export(&sample_world(), |_| true)
 }
 
-fn convinced(report: &Report) {
+fn assert_valid(report: &Report) {
     assert_eq!(report.objections, [], "nothing is wrong");
     assert!(report.has_end);
 }
 
-fn objected(altered: &TamperedExport) {
-    let report = judge(&altered.lines, None);
+fn assert_detected(altered: &TamperedExport) {
+    let report = verify_lines(&altered.lines, None);
     assert!(!report.objections.is_empty(), "{} is not seen", altered.what);
 }
 
 #[test]
-fn an_unaltered_export_convinces() {
-    let report = judge(&whole(), None);
-    convinced(&report);
+fn unaltered_export_is_valid() {
+    let report = verify_lines(&full_export(), None);
+    assert_valid(&report);
     assert_eq!((report.judged, report.unreviewed, report.unjudged), (2, 0, 0));
-    assert_eq!((report.events, report.hidden), (whole().len() as u64 - 2, 0));
+    assert_eq!((report.events, report.hidden), (full_export().len() as u64 - 2, 0));
 }
 
 #[test]
-fn every_edit_of_every_event_is_seen() {
-    let altered = edits(&whole());
+fn every_event_edit_is_detected() {
+    let altered = edits(&full_export());
     assert!(altered.len() > 500, "{} edits", altered.len());
-    altered.iter().for_each(objected);
+    altered.iter().for_each(assert_detected);
 }
 
 #[test]
-fn every_drop_insertion_and_move_is_seen() {
-    moves(&whole()).iter().for_each(objected);
+fn every_drop_insertion_and_move_is_detected() {
+    moves(&full_export()).iter().for_each(assert_detected);
 }
 
 #[test]
-fn a_partial_export_convinces_and_what_is_altered_in_it_is_seen() {
-    let lines = export(&world(), |event| event.resource.namespace == path("/payments"));
-    let report = judge(&lines, None);
-    convinced(&report);
+fn partial_export_is_valid_and_tamper_evident() {
+    let lines = export(&sample_world(), |event| event.resource.namespace == path("/payments"));
+    let report = verify_lines(&lines, None);
+    assert_valid(&report);
     assert_eq!((report.hidden, report.judged), (2, 2));
     let text = lines.concat();
     assert!(!text.contains("/other") && text.contains("/payments"), "nothing leaks");
-    moves(&lines).iter().for_each(objected);
-    edits(&lines).iter().for_each(objected);
+    moves(&lines).iter().for_each(assert_detected);
+    edits(&lines).iter().for_each(assert_detected);
 }
 
 #[test]
-fn what_is_missing_at_the_end_is_seen_by_the_last_line_or_by_a_noted_head() {
-    let lines = whole();
-    let head = world().audit_head();
+fn truncation_is_detected_by_end_line_or_anchor() {
+    let lines = full_export();
+    let head = sample_world().audit_head();
     let anchor = Anchor {
         count: head.count,
         hash: head.hash.to_string(),
     };
-    convinced(&judge(&lines, Some(&anchor)));
+    assert_valid(&verify_lines(&lines, Some(&anchor)));
     for end in 1..lines.len() {
         let cut = &lines[..end];
-        let report = judge(cut, None);
+        let report = verify_lines(cut, None);
         assert!(!report.has_end, "cut behind line {end}");
-        let missing = judge(cut, Some(&anchor)).objections;
+        let missing = verify_lines(cut, Some(&anchor)).objections;
         let is_whole = end + 1 == lines.len();
         assert_eq!(missing.is_empty(), is_whole, "cut behind line {end}");
     }
     let mut edited = lines.clone();
     edited[1] = edited[1].replace("cluster.initialised", "namespace.created");
-    let anew = rechained(&edited);
-    convinced(&judge(&anew, None));
-    assert!(!judge(&anew, Some(&anchor)).objections.is_empty(), "a chain made anew");
+    let rewritten = rechained(&edited);
+    assert_valid(&verify_lines(&rewritten, None));
+    assert!(
+        !verify_lines(&rewritten, Some(&anchor)).objections.is_empty(),
+        "a chain made anew"
+    );
 }
 
 /// The code blocks of `docs/reference/audit-format.md` in `language`.
-fn documented(language: &str) -> Vec<String> {
+fn documented_blocks(language: &str) -> Vec<String> {
     let page = include_str!("../../../../docs/reference/audit-format.md");
     let opening = format!("```{language}\n");
     let blocks = page.split(opening.as_str()).skip(1);
@@ -160,13 +163,13 @@ fn documented(language: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_documented_example_holds_with_the_documented_hashes() {
-    let [example] = documented("jsonl").try_into().expect("one example");
+fn documented_example_verifies_with_documented_hashes() {
+    let [example] = documented_blocks("jsonl").try_into().expect("one example");
     let lines: Vec<String> = example.lines().map(str::to_owned).collect();
-    let report = judge(&lines, None);
-    convinced(&report);
+    let report = verify_lines(&lines, None);
+    assert_valid(&report);
     assert_eq!((report.events, report.hidden, report.judged), (6, 1, 1));
-    let [canonical] = documented("json").try_into().expect("one canonical form");
+    let [canonical] = documented_blocks("json").try_into().expect("one canonical form");
     let third: serde_json::Value = serde_json::from_str(&lines[2]).expect("an event");
     assert_eq!(third["hash"], Digest::of(canonical.as_bytes()).to_string());
     let fourth: serde_json::Value = serde_json::from_str(&lines[3]).expect("a stub");
@@ -174,7 +177,7 @@ fn the_documented_example_holds_with_the_documented_hashes() {
 }
 
 /// The export with some events taken out or altered, all chained and numbered anew: only the rules can tell.
-fn forged(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bool) -> Vec<String> {
+fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bool) -> Vec<String> {
     let mut kept = Vec::new();
     let (mut index, mut seq) = (0, 0);
     for line in lines {
@@ -196,7 +199,7 @@ fn forged(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bo
 }
 
 /// True if the event is `action` of request `id`.
-fn is(event: &serde_json::Value, action: &str, id: &str) -> bool {
+fn is_event(event: &serde_json::Value, action: &str, id: &str) -> bool {
     event["action"] == action && event["workflow"]["requestId"] == id
 }
 
@@ -207,13 +210,13 @@ const FORGERIES: &[Forgery] = &[
     (
         "an approval is taken out",
         "took effect with 1 approvals of 2",
-        |event| !(is(event, "request.approved", "r1") && event["actor"]["principal"] == "user:bob"),
+        |event| !(is_event(event, "request.approved", "r1") && event["actor"]["principal"] == "user:bob"),
     ),
     (
         "both approvals are one person's",
         "took effect with 1 approvals of 2",
         |event| {
-            if is(event, "request.approved", "r1") {
+            if is_event(event, "request.approved", "r1") {
                 event["actor"]["principal"] = "user:bob".into();
             }
             true
@@ -223,20 +226,20 @@ const FORGERIES: &[Forgery] = &[
         "both approvals are by one login",
         "took effect with 1 approvals of 2",
         |event| {
-            if is(event, "request.approved", "r1") {
+            if is_event(event, "request.approved", "r1") {
                 event["actor"]["login"] = "user:deputy".into();
             }
             true
         },
     ),
     ("the requester approves", "approves what they made", |event| {
-        if is(event, "request.approved", "r1") {
+        if is_event(event, "request.approved", "r1") {
             event["actor"]["principal"] = "user:ada".into();
         }
         true
     }),
     ("a contributor approves", "approves what they made", |event| {
-        if is(event, "request.approved", "r1") {
+        if is_event(event, "request.approved", "r1") {
             event["actor"]["principal"] = "user:eve".into();
         }
         true
@@ -245,26 +248,26 @@ const FORGERIES: &[Forgery] = &[
         "a contributor approves by another name",
         "approves what they made",
         |event| {
-            if is(event, "request.approved", "r1") {
+            if is_event(event, "request.approved", "r1") {
                 event["actor"]["login"] = "user:eve".into();
             }
             true
         },
     ),
     ("a robot approves", "is no person", |event| {
-        if is(event, "request.approved", "r5") {
+        if is_event(event, "request.approved", "r5") {
             event["actor"]["principal"] = "serviceaccount:ci/bot".into();
         }
         true
     }),
     ("other content is approved", "about other content", |event| {
-        if is(event, "request.approved", "r5") {
+        if is_event(event, "request.approved", "r5") {
             event["workflow"]["digest"] = format!("sha256:{}", "5".repeat(64)).into();
         }
         true
     }),
     ("other content is published", "not what was approved", |event| {
-        if is(event, "config.published", "r5") {
+        if is_event(event, "config.published", "r5") {
             event["change"]["newDigest"] = format!("sha256:{}", "5".repeat(64)).into();
         }
         true
@@ -273,35 +276,35 @@ const FORGERIES: &[Forgery] = &[
         "fewer approvals are asked for at the end",
         "took effect with 1 approvals of 2",
         |event| {
-            if is(event, "config.published", "r1") {
+            if is_event(event, "config.published", "r1") {
                 event["workflow"]["requiredApprovals"] = 1.into();
             }
-            !(is(event, "request.approved", "r1") && event["actor"]["principal"] == "user:carol")
+            !(is_event(event, "request.approved", "r1") && event["actor"]["principal"] == "user:carol")
         },
     ),
     ("a rejected request is published", "which had ended", |event| {
-        if is(event, "config.published", "r5") {
+        if is_event(event, "config.published", "r5") {
             event["workflow"]["requestId"] = "r3".into();
         }
         true
     }),
     ("nobody asked", "which nobody submitted", |event| {
-        !is(event, "request.submitted", "r5")
+        !is_event(event, "request.submitted", "r5")
     }),
     ("it belongs to no request", "belongs to no request", |event| {
-        if is(event, "config.published", "r5") {
+        if is_event(event, "config.published", "r5") {
             event.as_object_mut().expect("an object").remove("workflow");
         }
         true
     }),
     ("a version is left out", "after version 1", |event| {
-        if is(event, "config.published", "r5") {
+        if is_event(event, "config.published", "r5") {
             event["change"]["newVersion"] = 3.into();
         }
         true
     }),
     ("a version is used again", "after version 1", |event| {
-        if is(event, "config.published", "r5") {
+        if is_event(event, "config.published", "r5") {
             event["change"]["newVersion"] = 1.into();
         }
         true
@@ -309,13 +312,13 @@ const FORGERIES: &[Forgery] = &[
     (
         "the first publication is taken out",
         "makes version 2 after version 0",
-        |event| !is(event, "config.published", "r1"),
+        |event| !is_event(event, "config.published", "r1"),
     ),
     ("a machine asks for one approval", "too few", |event| {
         if event["workflow"]["requestId"] == "r5" {
             event["workflow"]["requiredApprovals"] = 1.into();
         }
-        if is(event, "request.submitted", "r5") {
+        if is_event(event, "request.submitted", "r5") {
             event["actor"]["principal"] = "key:robot".into();
         }
         true
@@ -323,26 +326,26 @@ const FORGERIES: &[Forgery] = &[
 ];
 
 #[test]
-fn a_forged_trail_whose_chain_holds_is_seen_by_the_rules_it_breaks() {
-    let lines = whole();
-    convinced(&judge(&forged(&lines, |_| true), None));
+fn rechained_forgery_is_detected_by_rules() {
+    let lines = full_export();
+    assert_valid(&verify_lines(&forge(&lines, |_| true), None));
     for (what, expected, change) in FORGERIES {
-        let report = judge(&forged(&lines, change), None);
-        let said = report
+        let report = verify_lines(&forge(&lines, change), None);
+        let is_reported = report
             .objections
             .iter()
             .any(|objection| objection.what.contains(expected));
-        assert!(said, "{what}: {:?}", report.objections);
+        assert!(is_reported, "{what}: {:?}", report.objections);
     }
 }
 
 #[test]
-fn unreviewed_writes_are_counted_as_such() {
+fn unreviewed_writes_are_counted_separately() {
     let mut world = World::with_payments(UNREVIEWED);
     world.put("bob", "1").expect("a write");
     world.put("bob", "2").expect("a write");
-    let report = judge(&export(&world, |_| true), None);
-    convinced(&report);
+    let report = verify_lines(&export(&world, |_| true), None);
+    assert_valid(&report);
     assert_eq!((report.judged, report.unreviewed), (0, 2));
 }
 
@@ -351,7 +354,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(cases()) })]
 
     #[test]
-    fn every_history_convinces_and_no_alteration_of_it_does(
+    fn random_history_is_valid_and_alterations_are_detected(
         history in any_history(),
         hidden in 0..4_usize,
         which in any::<prop::sample::Index>(),
@@ -361,24 +364,24 @@ proptest! {
             acts::NAMESPACES.get(hidden).is_none_or(|(at, _)| event.resource.namespace != path(at))
         };
         let lines = export(&world, shown);
-        let report = judge(&lines, None);
+        let report = verify_lines(&lines, None);
         prop_assert_eq!(&report.objections, &[]);
-        let agreed_to = [
+        let reviewed_actions = [
             AuditAction::ConfigPublished,
             AuditAction::EntryDescribed,
             AuditAction::IdentityUpdated,
             AuditAction::NamespaceUpdated,
         ];
         // A change set is one decision.
-        let is_agreed_to = |event: &AuditEvent| {
-            agreed_to.contains(&event.action)
+        let is_reviewed = |event: &AuditEvent| {
+            reviewed_actions.contains(&event.action)
                 && event.workflow.as_ref().is_some_and(|workflow| workflow.set_position.unwrap_or(1) == 1)
         };
-        let reviewed = world.state.audit().iter().filter(|event| is_agreed_to(event) && shown(event));
+        let reviewed = world.state.audit().iter().filter(|event| is_reviewed(event) && shown(event));
         prop_assert_eq!(report.judged, reviewed.count() as u64);
         let altered = moves(&lines);
         let altered = which.get(&altered);
-        prop_assert!(!judge(&altered.lines, None).objections.is_empty(), "{}", altered.what);
+        prop_assert!(!verify_lines(&altered.lines, None).objections.is_empty(), "{}", altered.what);
     }
 }
 

@@ -8,13 +8,13 @@ use confman_testing::history::play;
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use crate::{export, judge};
+use crate::{export, verify_lines};
 
 /// Requests that are followed to their end unless `CONFMAN_WORKFLOWS` says how many.
-const WORKFLOWS: u64 = 3000;
+const DEFAULT_WORKFLOWS: u64 = 3000;
 
 /// The history of this number, which is the same wherever it is played.
-fn history(number: u64) -> History {
+fn seeded_history(number: u64) -> History {
     let mut seed = [0; 32];
     seed[..8].copy_from_slice(&number.to_le_bytes());
     let random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);
@@ -23,10 +23,10 @@ fn history(number: u64) -> History {
 }
 
 /// A thing that people do, by its name, and whether an event is of it.
-type Deed = (&'static str, fn(&AuditEvent) -> bool);
+type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
 /// What must have been done now and then: a run that did not try it proves nothing of it.
-const DEEDS: [Deed; 7] = [
+const SCENARIOS: [Scenario; 7] = [
     ("second keys of change sets", |event| {
         event
             .workflow
@@ -58,55 +58,57 @@ fn is_deletion(event: &AuditEvent) -> bool {
 
 /// What came of some histories.
 #[derive(Default)]
-struct Played {
+struct Counters {
     histories: AtomicU64,
     workflows: AtomicU64,
-    judged: AtomicU64,
-    deeds: [AtomicU64; DEEDS.len()],
+    checked: AtomicU64,
+    scenarios: [AtomicU64; SCENARIOS.len()],
 }
 
-impl Played {
+impl Counters {
     /// Plays histories that nobody else plays until there are `wanted` workflows.
-    fn play(&self, wanted: u64) {
-        while self.workflows.load(Ordering::Relaxed) < wanted {
+    fn run_until(&self, target: u64) {
+        while self.workflows.load(Ordering::Relaxed) < target {
             let number = self.histories.fetch_add(1, Ordering::Relaxed);
-            let world = play(&history(number));
-            let report = judge(&export(&world, |_| true), None);
-            assert_eq!(report.objections, [], "history {number}: {:#?}", history(number));
+            let world = play(&seeded_history(number));
+            let report = verify_lines(&export(&world, |_| true), None);
+            assert_eq!(report.objections, [], "history {number}: {:#?}", seeded_history(number));
             let events = world.state.audit().iter();
-            let asked = events.filter(|event| event.action == AuditAction::RequestSubmitted);
-            self.workflows.fetch_add(asked.count() as u64, Ordering::Relaxed);
-            self.judged.fetch_add(report.judged, Ordering::Relaxed);
-            for ((_, is_of_it), count) in DEEDS.iter().zip(&self.deeds) {
-                let done = world.state.audit().iter().filter(|event| is_of_it(event));
-                count.fetch_add(done.count() as u64, Ordering::Relaxed);
+            let submitted = events.filter(|event| event.action == AuditAction::RequestSubmitted);
+            self.workflows.fetch_add(submitted.count() as u64, Ordering::Relaxed);
+            self.checked.fetch_add(report.judged, Ordering::Relaxed);
+            for ((_, is_match), count) in SCENARIOS.iter().zip(&self.scenarios) {
+                let matching = world.state.audit().iter().filter(|event| is_match(event));
+                count.fetch_add(matching.count() as u64, Ordering::Relaxed);
             }
         }
     }
 }
 
 #[test]
-fn of_however_many_workflows_none_leaves_a_trail_that_breaks_a_rule() {
+fn random_workflows_never_break_audit_rules() {
     let given = std::env::var("CONFMAN_WORKFLOWS").ok();
-    let wanted = given.map_or(WORKFLOWS, |text| text.parse().expect("CONFMAN_WORKFLOWS is a number"));
-    let played = Played::default();
+    let target = given.map_or(DEFAULT_WORKFLOWS, |text| {
+        text.parse().expect("CONFMAN_WORKFLOWS is a number")
+    });
+    let counters = Counters::default();
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..threads {
-            scope.spawn(|| played.play(wanted));
+            scope.spawn(|| counters.run_until(target));
         }
     });
-    let Played {
+    let Counters {
         histories,
         workflows,
-        judged,
-        deeds,
-    } = &played;
-    eprintln!("{workflows:?} workflows in {histories:?} histories, {judged:?} took effect");
-    assert!(judged.load(Ordering::Relaxed) * 20 > wanted, "too few took effect");
-    for ((deed, _), count) in DEEDS.iter().zip(deeds) {
+        checked,
+        scenarios,
+    } = &counters;
+    eprintln!("{workflows:?} workflows in {histories:?} histories, {checked:?} took effect");
+    assert!(checked.load(Ordering::Relaxed) * 20 > target, "too few took effect");
+    for ((scenario, _), count) in SCENARIOS.iter().zip(scenarios) {
         let count = count.load(Ordering::Relaxed);
-        eprintln!("{count} {deed}");
-        assert!(count * 500 > wanted, "too few {deed}");
+        eprintln!("{count} {scenario}");
+        assert!(count * 500 > target, "too few {scenario}");
     }
 }

@@ -38,11 +38,11 @@ enum Arguments {
 }
 
 /// Pause between two reads.
-const PAUSE: Duration = Duration::from_millis(50);
+const READ_INTERVAL: Duration = Duration::from_millis(50);
 /// A read that takes longer has failed; the next one may meet another node.
-const TIMEOUT: Duration = Duration::from_secs(1);
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between two lines of the count.
-const REPORT: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
@@ -52,7 +52,7 @@ async fn main() -> anyhow::Result<()> {
             print(&read(&url, api_key()?.trim(), "application/json").await?);
             Ok(())
         }
-        Arguments::Loop { url } => read_for_ever(&url, api_key()?.trim()).await,
+        Arguments::Loop { url } => read_loop(&url, api_key()?.trim()).await,
         Arguments::Work { most } => {
             let workers = std::env::var("WORKERS").map_or(Ok(1), |text| text.parse::<u32>());
             let workers = workers.context("WORKERS is no number")?;
@@ -74,7 +74,7 @@ async fn main() -> anyhow::Result<()> {
 }
 
 async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> {
-    let (address, path) = split(url)?;
+    let (address, path) = split_url(url)?;
     let request = format!(
         "GET {path} HTTP/1.1\r\nhost: {address}\r\naccept: {accept}\r\nx-api-key: {api_key}\r\nconnection: close\r\n\r\n"
     );
@@ -86,20 +86,20 @@ async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> 
 }
 
 /// Address and path of a URL.
-fn split(url: &str) -> anyhow::Result<(&str, &str)> {
+fn split_url(url: &str) -> anyhow::Result<(&str, &str)> {
     let rest = url.strip_prefix("http://").context("the URL must begin with http://")?;
     let slash = rest.find('/').context("the URL must have a path")?;
     Ok(rest.split_at(slash))
 }
 
-async fn read_for_ever(url: &str, api_key: &str) -> anyhow::Result<()> {
-    split(url)?;
+async fn read_loop(url: &str, api_key: &str) -> anyhow::Result<()> {
+    split_url(url)?;
     let (mut reads, mut failures) = (0_u64, 0_u64);
     let (mut last_success, mut longest_gap) = (None::<Instant>, Duration::ZERO);
-    let mut reported = Instant::now();
+    let mut last_report = Instant::now();
     let mut value = String::new();
     loop {
-        match tokio::time::timeout(TIMEOUT, read(url, api_key, "text/plain")).await {
+        match tokio::time::timeout(READ_TIMEOUT, read(url, api_key, "text/plain")).await {
             Ok(Ok(body)) => {
                 reads += 1;
                 let now = Instant::now();
@@ -108,8 +108,8 @@ async fn read_for_ever(url: &str, api_key: &str) -> anyhow::Result<()> {
             }
             Ok(Err(_)) | Err(_) => failures += 1,
         }
-        if reported.elapsed() >= REPORT {
-            reported = Instant::now();
+        if last_report.elapsed() >= REPORT_INTERVAL {
+            last_report = Instant::now();
             // A gap that has not ended yet counts too.
             let gap = longest_gap.max(last_success.map_or(Duration::ZERO, |before| before.elapsed()));
             print(&format!(
@@ -117,7 +117,7 @@ async fn read_for_ever(url: &str, api_key: &str) -> anyhow::Result<()> {
                 gap.as_millis()
             ));
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(READ_INTERVAL).await;
     }
 }
 
@@ -131,13 +131,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_is_split_into_address_and_path() -> anyhow::Result<()> {
+    fn url_splits_into_address_and_path() -> anyhow::Result<()> {
         assert_eq!(
-            split("http://demo:8080/api/v1/config/a")?,
+            split_url("http://demo:8080/api/v1/config/a")?,
             ("demo:8080", "/api/v1/config/a")
         );
-        assert!(split("https://demo/").is_err());
-        assert!(split("http://demo").is_err());
+        assert!(split_url("https://demo/").is_err());
+        assert!(split_url("http://demo").is_err());
         Ok(())
     }
 }

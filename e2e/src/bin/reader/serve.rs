@@ -23,11 +23,11 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::get;
 
-use super::{TIMEOUT, print, read};
+use super::{READ_TIMEOUT, print, read};
 
 /// Interval of the simulated requests, and of polling.
 const TICK: Duration = Duration::from_millis(500);
-const UNREADY_FOR: Duration = Duration::from_secs(6);
+const UNREADY_DURATION: Duration = Duration::from_secs(6);
 const FLAP_CYCLE: Duration = Duration::from_secs(14);
 /// In an `emptyDir`, which outlives the container.
 const BROKEN_MARKER: &str = "/scratch/broken";
@@ -47,21 +47,21 @@ struct Application {
 }
 
 impl Application {
-    fn word(&self, index: usize) -> &str {
+    fn mode_word(&self, index: usize) -> &str {
         self.mode.split_whitespace().nth(index).unwrap_or_default()
     }
 
     fn is_ready(&self) -> bool {
         let in_cycle = self.mode_since.elapsed().as_secs() % FLAP_CYCLE.as_secs();
-        let is_flapping = self.word(0) == "flap" && in_cycle + UNREADY_FOR.as_secs() >= FLAP_CYCLE.as_secs();
+        let is_flapping = self.mode_word(0) == "flap" && in_cycle + UNREADY_DURATION.as_secs() >= FLAP_CYCLE.as_secs();
         !is_flapping && Instant::now() >= self.unready_until
     }
 }
 
 #[derive(Clone)]
-struct Shared(Arc<Mutex<Application>>);
+struct AppState(Arc<Mutex<Application>>);
 
-impl Shared {
+impl AppState {
     fn lock(&self) -> MutexGuard<'_, Application> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -78,7 +78,7 @@ impl Shared {
 
 /// Runs until the mode makes it fail.
 pub(crate) async fn run(workload: String, source: Source) -> anyhow::Result<()> {
-    let shared = Shared(Arc::new(Mutex::new(Application {
+    let app = AppState(Arc::new(Mutex::new(Application {
         mode: String::new(),
         mode_since: Instant::now(),
         unready_until: Instant::now(),
@@ -92,28 +92,28 @@ pub(crate) async fn run(workload: String, source: Source) -> anyhow::Result<()> 
         .route("/mode", get(mode))
         .route("/unready", get(lose_readiness))
         .route("/break", get(break_pod))
-        .with_state(shared.clone());
+        .with_state(app.clone());
     let listener = tokio::net::TcpListener::bind("0.0.0.0:8080").await.context("listen")?;
     tokio::select! {
         served = axum::serve(listener, router) => served.context("serve"),
-        failed = work(&source, &shared) => failed,
+        failed = simulate_workload(&source, &app) => failed,
     }
 }
 
-async fn work(source: &Source, shared: &Shared) -> anyhow::Result<()> {
+async fn simulate_workload(source: &Source, app: &AppState) -> anyhow::Result<()> {
     loop {
         match source {
-            Source::Environment => shared.set_mode(std::env::var("MODE").context("MODE is not set")?),
+            Source::Environment => app.set_mode(std::env::var("MODE").context("MODE is not set")?),
             Source::Http { url, api_key } => {
                 // Like a real client, it keeps the last value when a read fails.
-                if let Ok(Ok(mode)) = tokio::time::timeout(TIMEOUT, read(url, api_key, "text/plain")).await {
-                    shared.set_mode(mode);
+                if let Ok(Ok(mode)) = tokio::time::timeout(READ_TIMEOUT, read(url, api_key, "text/plain")).await {
+                    app.set_mode(mode);
                 }
             }
         }
         let (behaviour, argument, age) = {
-            let application = shared.lock();
-            let [behaviour, argument] = [0, 1].map(|index| application.word(index).to_owned());
+            let application = app.lock();
+            let [behaviour, argument] = [0, 1].map(|index| application.mode_word(index).to_owned());
             (behaviour, argument, application.mode_since.elapsed())
         };
         match behaviour.as_str() {
@@ -123,43 +123,43 @@ async fn work(source: &Source, shared: &Shared) -> anyhow::Result<()> {
                 addresses.map(drop).with_context(|| format!("resolve {argument}"))?;
             }
             "fragile" => anyhow::ensure!(!Path::new(BROKEN_MARKER).exists(), "this pod is broken"),
-            "errors" => shared.lock().errors += 1,
+            "errors" => app.lock().errors += 1,
             _ => {}
         }
-        shared.lock().requests += 2;
+        app.lock().requests += 2;
         tokio::time::sleep(TICK).await;
     }
 }
 
-async fn live(State(shared): State<Shared>) {
-    let hangs = shared.lock().word(0) == "hang";
+async fn live(State(app): State<AppState>) {
+    let hangs = app.lock().mode_word(0) == "hang";
     if hangs {
         std::future::pending::<()>().await;
     }
 }
 
-async fn ready(State(shared): State<Shared>) -> StatusCode {
-    if shared.lock().is_ready() {
+async fn ready(State(app): State<AppState>) -> StatusCode {
+    if app.lock().is_ready() {
         StatusCode::OK
     } else {
         StatusCode::SERVICE_UNAVAILABLE
     }
 }
 
-fn metrics(shared: &State<Shared>, workload: &str) -> String {
-    let Application { requests, errors, .. } = *shared.lock();
+fn metrics(app: &State<AppState>, workload: &str) -> String {
+    let Application { requests, errors, .. } = *app.lock();
     format!(
         "# TYPE app_requests_total counter\napp_requests_total{{workload=\"{workload}\"}} {requests}\n\
          # TYPE app_errors_total counter\napp_errors_total{{workload=\"{workload}\"}} {errors}\n"
     )
 }
 
-async fn mode(State(shared): State<Shared>) -> String {
-    shared.lock().mode.clone()
+async fn mode(State(app): State<AppState>) -> String {
+    app.lock().mode.clone()
 }
 
-async fn lose_readiness(State(shared): State<Shared>) {
-    shared.lock().unready_until = Instant::now() + UNREADY_FOR;
+async fn lose_readiness(State(app): State<AppState>) {
+    app.lock().unready_until = Instant::now() + UNREADY_DURATION;
 }
 
 async fn break_pod() -> StatusCode {

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use super::super::history::{Action, Operation, Outcome};
 
 /// Most steps of a search.
-const STEPS: usize = 2_000_000;
+const MAX_SEARCH_STEPS: usize = 2_000_000;
 
 /// What a key is: the number of its last version, and the operation that wrote what is live, if something is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -20,13 +20,13 @@ pub(super) fn is_linearizable(operations: &[&Operation]) -> Option<bool> {
     let mut operations: Vec<_> = operations
         .iter()
         .copied()
-        .filter(|operation| says_something(operation))
+        .filter(|operation| constrains_order(operation))
         .collect();
     // Those that may never have happened are tried last: after power cuts there are many, and each doubles what there is to try.
     operations.sort_by_key(|operation| operation.is_unknown());
-    let must: usize = operations.iter().filter(|operation| !operation.is_unknown()).count();
-    let mut done = Done::new(operations.len());
-    let mut tried: HashSet<(Done, State<'_>)> = HashSet::new();
+    let required: usize = operations.iter().filter(|operation| !operation.is_unknown()).count();
+    let mut linearized = OperationSet::new(operations.len());
+    let mut visited: HashSet<(OperationSet, State<'_>)> = HashSet::new();
     let mut path: Vec<(usize, State<'_>)> = Vec::new();
     let (mut state, mut from, mut steps) = (State::default(), 0, 0);
     loop {
@@ -34,33 +34,33 @@ pub(super) fn is_linearizable(operations: &[&Operation]) -> Option<bool> {
             .iter()
             .filter(|(number, _)| !operations[*number].is_unknown())
             .count();
-        if certain == must {
+        if certain == required {
             return Some(true);
         }
         steps += 1;
-        if steps > STEPS {
+        if steps > MAX_SEARCH_STEPS {
             return None;
         }
-        let Some((number, after)) = next(&operations, &done, state, from) else {
+        let Some((number, after)) = next_candidate(&operations, &linearized, state, from) else {
             let Some((number, before)) = path.pop() else {
                 return Some(false);
             };
-            done.flip(number);
+            linearized.toggle(number);
             (state, from) = (before, number + 1);
             continue;
         };
-        done.flip(number);
-        if tried.insert((done.clone(), after)) {
+        linearized.toggle(number);
+        if visited.insert((linearized.clone(), after)) {
             path.push((number, state));
             (state, from) = (after, 0);
         } else {
-            done.flip(number);
+            linearized.toggle(number);
             from = number + 1;
         }
     }
 }
 
-fn says_something(operation: &Operation) -> bool {
+fn constrains_order(operation: &Operation) -> bool {
     match (&operation.action, &operation.outcome) {
         (Action::ReadStale, _) | (_, Outcome::Refused(_)) | (Action::Read, Outcome::Unknown(_)) => false,
         (Action::Put(..) | Action::Delete(_) | Action::Read, _) => true,
@@ -69,11 +69,21 @@ fn says_something(operation: &Operation) -> bool {
 
 /// The first operation, from number `from` on, that may come next: it was sent before every other one that is not done
 /// was answered, and its answer is right in this state.
-fn next<'h>(operations: &[&'h Operation], done: &Done, state: State<'h>, from: usize) -> Option<(usize, State<'h>)> {
-    let open = || operations.iter().enumerate().filter(|(number, _)| !done.has(*number));
-    let certain = open().filter(|(_, operation)| !operation.is_unknown());
+fn next_candidate<'h>(
+    operations: &[&'h Operation],
+    linearized: &OperationSet,
+    state: State<'h>,
+    from: usize,
+) -> Option<(usize, State<'h>)> {
+    let remaining = || {
+        operations
+            .iter()
+            .enumerate()
+            .filter(|(number, _)| !linearized.contains(*number))
+    };
+    let certain = remaining().filter(|(_, operation)| !operation.is_unknown());
     let bound = certain.map(|(_, operation)| operation.completed).min()?;
-    let mut candidates = open().skip_while(|(number, _)| *number < from);
+    let mut candidates = remaining().skip_while(|(number, _)| *number < from);
     candidates.find_map(|(number, operation)| {
         let after = (operation.invoked <= bound)
             .then(|| apply(operation, state))
@@ -113,18 +123,18 @@ fn apply<'h>(operation: &'h Operation, state: State<'h>) -> Option<State<'h>> {
 
 /// A set of numbers of operations.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Done(Vec<u64>);
+struct OperationSet(Vec<u64>);
 
-impl Done {
+impl OperationSet {
     fn new(count: usize) -> Self {
         Self(vec![0; count.div_ceil(64)])
     }
 
-    fn has(&self, number: usize) -> bool {
+    fn contains(&self, number: usize) -> bool {
         self.0[number / 64] >> (number % 64) & 1 == 1
     }
 
-    fn flip(&mut self, number: usize) {
+    fn toggle(&mut self, number: usize) {
         self.0[number / 64] ^= 1 << (number % 64);
     }
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::case::{Case, Change, GOOD, has};
+use super::case::{Case, Change, GOOD, is_condition_true};
 use super::manifests::KEY;
-use crate::harness::console::Look;
+use crate::harness::console::PollResult;
 use crate::harness::kubectl::{condition, text_at};
 
 /// The reasons of `Delivered` that end the wait for another one.
-const OUTCOMES: [&str; 5] = ["Delivered", "Untested", "Undone", "Replaced", "CrashLooping"];
+const FINAL_REASONS: [&str; 5] = ["Delivered", "Untested", "Undone", "Replaced", "CrashLooping"];
 
 /// The fields that any write to a stage's Deployment or `ConfigMap` would change.
 #[derive(Debug, PartialEq)]
@@ -30,17 +30,17 @@ impl Case<'_> {
     fn await_message(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<String> {
         let message = self.wait(&format!("{reason} {expected:?}"), || {
             let request = self.watcher.get("publishrequest", &change.request);
-            let (found, message) = reason_of(&request, "Delivered");
+            let (found, message) = reason_and_message(&request, "Delivered");
             if found == reason && expected.iter().all(|part| message.contains(part)) {
-                return Ok(Look::Found(message.to_owned()));
+                return Ok(PollResult::Found(message.to_owned()));
             }
             anyhow::ensure!(
-                !OUTCOMES.contains(&found),
+                !FINAL_REASONS.contains(&found),
                 "expected {reason}, but got {found}: {message}"
             );
-            Ok(Look::NotYet(format!("{found}: {message}")))
+            Ok(PollResult::NotYet(format!("{found}: {message}")))
         })?;
-        self.log(&format!("{reason} after {}: {message}", change.age()));
+        self.log(&format!("{reason} after {}: {message}", change.time_since_approval()));
         Ok(message)
     }
 
@@ -54,7 +54,7 @@ impl Case<'_> {
             sets.into_iter()
                 .filter(|set| set["status"]["request"] == change.request),
         );
-        match versions.iter().find(|object| has(object, "Delivered")) {
+        match versions.iter().find(|object| is_condition_true(object, "Delivered")) {
             Some(object) => anyhow::bail!("the {} was once Delivered: {}", object["kind"], object["status"]),
             None => Ok(cause),
         }
@@ -72,11 +72,11 @@ impl Case<'_> {
         meanwhile(&change)?;
         let pod = format!("pod {}-", self.canary);
         self.await_undone(&change, &[&["stage canary", &pod], expected].concat())?;
-        let took = change.age();
+        let elapsed = change.time_since_approval();
         self.await_pods(&self.canary, GOOD)?;
         self.ensure_main_untouched(&main)?;
         Ok(format!(
-            "undone in the canary {took} after the approval; main untouched"
+            "undone in the canary {elapsed} after the approval; main untouched"
         ))
     }
 
@@ -85,10 +85,10 @@ impl Case<'_> {
         self.await_message(change, reason, expected)?;
         for kind in ["configset", "confignamespace"] {
             self.wait_until("Ready=False and Stalled=True", kind, self.name, |object| {
-                let agree = ["Delivered", "Ready", "Stalled"]
+                let reasons_match = ["Delivered", "Ready", "Stalled"]
                     .iter()
-                    .all(|kind| reason_of(object, kind).0 == reason);
-                agree && has(object, "Stalled") && !has(object, "Ready")
+                    .all(|kind| reason_and_message(object, kind).0 == reason);
+                reasons_match && is_condition_true(object, "Stalled") && !is_condition_true(object, "Ready")
             })?;
         }
         for (kind, name) in self.objects(change) {
@@ -107,7 +107,7 @@ impl Case<'_> {
         std::thread::sleep(time);
         self.watcher.ensure_running()?;
         for request in &self.watcher.history("publishrequest", &change.request)[before - 1..] {
-            let (found, message) = reason_of(request, "Delivered");
+            let (found, message) = reason_and_message(request, "Delivered");
             anyhow::ensure!(found == reason, "{reason} turned into {found}: {message}");
         }
         Ok(())
@@ -118,7 +118,9 @@ impl Case<'_> {
         self.await_reason(change, "Delivered")?;
         for (kind, name) in self.objects(change) {
             self.wait_until("Ready and Delivered", kind, name, |object| {
-                has(object, "Ready") && has(object, "Delivered") && !has(object, "Stalled")
+                is_condition_true(object, "Ready")
+                    && is_condition_true(object, "Delivered")
+                    && !is_condition_true(object, "Stalled")
             })?;
         }
         self.await_pods(&self.canary, mode)?;
@@ -128,7 +130,7 @@ impl Case<'_> {
     /// Fails if the request ever had `reason`.
     pub(super) fn ensure_never(&self, change: &Change, reason: &str) -> anyhow::Result<()> {
         for request in self.watcher.history("publishrequest", &change.request) {
-            let (found, message) = reason_of(&request, "Delivered");
+            let (found, message) = reason_and_message(&request, "Delivered");
             anyhow::ensure!(found != reason, "the request was once {reason}: {message}");
         }
         Ok(())
@@ -149,17 +151,17 @@ impl Case<'_> {
             let pods = self.pods(workload);
             let ready = pods.iter().filter(|pod| is_serving(pod)).count();
             if ready < pods.len() || replicas != Some(ready as u64) {
-                return Ok(Look::NotYet(format!("{ready} of {} pods are ready", pods.len())));
+                return Ok(PollResult::NotYet(format!("{ready} of {} pods are ready", pods.len())));
             }
             for pod in &pods {
-                let found = self.call(pod, "/mode").unwrap_or_else(|error| error.to_string());
+                let found = self.http_get(pod, "/mode").unwrap_or_else(|error| error.to_string());
                 if found != mode {
                     // Each call starts a process.
                     std::thread::sleep(Duration::from_secs(2));
-                    return Ok(Look::NotYet(found));
+                    return Ok(PollResult::NotYet(found));
                 }
             }
-            Ok(Look::Found(()))
+            Ok(PollResult::Found(()))
         })
     }
 
@@ -199,7 +201,7 @@ impl Case<'_> {
 }
 
 /// Reason and message of a condition; empty if it is missing.
-pub(super) fn reason_of<'a>(object: &'a Value, kind: &str) -> (&'a str, &'a str) {
+pub(super) fn reason_and_message<'a>(object: &'a Value, kind: &str) -> (&'a str, &'a str) {
     condition(object, kind).map_or(("", ""), |found| {
         (text_at(found, "/reason"), text_at(found, "/message"))
     })

@@ -5,14 +5,14 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::assertions::ensure_contains;
-use super::case::{ALSO_GOOD, Case, has, manifest_file};
+use super::case::{ALSO_GOOD, Case, is_condition_true, manifest_file};
 use super::manifests::{Application, CONTAINER, POD_SPEC, WORKLOAD_LABEL};
-use crate::harness::console::Look;
+use crate::harness::console::PollResult;
 
 const DEADLINE: Duration = Duration::from_secs(25);
 
 fn application(case: &Case<'_>) -> Application {
-    Application::staged(case.name).canary_stage(json!({"deadline": format!("{}s", DEADLINE.as_secs())}))
+    Application::staged(case.name).with_canary_stage(json!({"deadline": format!("{}s", DEADLINE.as_secs())}))
 }
 
 /// Publishes a good value, expects the `expected` cause to block it beyond the deadline, and expects its delivery after `unblock`.
@@ -24,16 +24,16 @@ fn expect_block(
     let main = case.main_version();
     let change = case.publish(ALSO_GOOD, true)?;
     case.await_stalled(&change, "RolloutBlocked", expected)?;
-    let blocked = change.age();
+    let blocked = change.time_since_approval();
     case.ensure_stays(&change, "RolloutBlocked", DEADLINE)?;
     case.ensure_main_untouched(&main)?;
     unblock()?;
-    let unblocked = change.age();
+    let unblocked = change.time_since_approval();
     case.await_delivered(&change, ALSO_GOOD)?;
     case.ensure_never(&change, "RolloutFailed")?;
     Ok(format!(
         "blocked {blocked} after the approval, cause removed after {unblocked}, delivered after {}",
-        change.age()
+        change.time_since_approval()
     ))
 }
 
@@ -46,7 +46,7 @@ pub(super) fn full_quota(case: &Case<'_>) -> anyhow::Result<String> {
         json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": metadata, "value": 0}),
         json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": quota}),
     ])?;
-    case.deploy(&application(case).canary(POD_SPEC, json!({"priorityClassName": case.name})))?;
+    case.deploy(&application(case).with_canary_workload(POD_SPEC, json!({"priorityClassName": case.name})))?;
     expect_block(case, &["exceeded quota"], || {
         case.kubectl(&["delete", "resourcequota", case.name]).map(drop)
     })
@@ -72,12 +72,12 @@ pub(super) fn admission_denial(case: &Case<'_>) -> anyhow::Result<String> {
 
     let mut pod = application.workloads[0]["spec"]["template"].clone();
     (pod["apiVersion"], pod["kind"], pod["metadata"]["name"]) = (json!("v1"), json!("Pod"), json!(case.name));
-    let pod = manifest_file(case.stage, &[pod])?;
+    let pod = manifest_file(case.demo, &[pod])?;
     let dry_run = ["create", "--dry-run=server", "-f", &pod.path().display().to_string()];
     case.wait("the policy to take effect", || {
         Ok(match case.kubectl(&dry_run) {
-            Err(error) if error.to_string().contains(DENIAL) => Look::Found(()),
-            other => Look::NotYet(format!("{other:?}")),
+            Err(error) if error.to_string().contains(DENIAL) => PollResult::Found(()),
+            other => PollResult::NotYet(format!("{other:?}")),
         })
     })?;
     expect_block(case, &[DENIAL], || {
@@ -90,7 +90,7 @@ pub(super) fn admission_denial(case: &Case<'_>) -> anyhow::Result<String> {
 pub(super) fn unschedulable_pod(case: &Case<'_>) -> anyhow::Result<String> {
     let label = |label: &str| case.kubectl(&["label", "nodes", "--all", label]).map(drop);
     label("pool=canary")?;
-    case.deploy(&application(case).canary(POD_SPEC, json!({"nodeSelector": {"pool": "canary"}})))?;
+    case.deploy(&application(case).with_canary_workload(POD_SPEC, json!({"nodeSelector": {"pool": "canary"}})))?;
     label("pool-")?;
     expect_block(case, &["node affinity/selector"], || label("pool=canary"))
 }
@@ -100,11 +100,11 @@ pub(super) fn missing_volume(case: &Case<'_>) -> anyhow::Result<String> {
     let create = || case.kubectl(&["create", "secret", "generic", SECRET]).map(drop);
     create()?;
     let application = application(case)
-        .canary(
+        .with_canary_workload(
             POD_SPEC,
             json!({"volumes": [{"name": "tls", "secret": {"secretName": SECRET}}]}),
         )
-        .canary(
+        .with_canary_workload(
             CONTAINER,
             json!({"volumeMounts": [{"name": "tls", "mountPath": "/tls"}]}),
         );
@@ -116,10 +116,10 @@ pub(super) fn missing_volume(case: &Case<'_>) -> anyhow::Result<String> {
 /// The application ignores SIGTERM, so its `StatefulSet` waits for the whole grace period.
 pub(super) fn terminating_pod(case: &Case<'_>) -> anyhow::Result<String> {
     let application = application(case)
-        .canary_stage(json!({"workloads": [{"kind": "StatefulSet", "name": case.canary}]}))
-        .canary("", json!({"kind": "StatefulSet"}))
-        .canary("/spec", json!({"serviceName": case.canary}))
-        .canary(POD_SPEC, json!({"terminationGracePeriodSeconds": 3600}));
+        .with_canary_stage(json!({"workloads": [{"kind": "StatefulSet", "name": case.canary}]}))
+        .with_canary_workload("", json!({"kind": "StatefulSet"}))
+        .with_canary_workload("/spec", json!({"serviceName": case.canary}))
+        .with_canary_workload(POD_SPEC, json!({"terminationGracePeriodSeconds": 3600}));
     case.deploy(&application)?;
     let pod = format!("{}-0", case.canary);
     expect_block(case, &[&pod, "terminating"], || {
@@ -129,13 +129,13 @@ pub(super) fn terminating_pod(case: &Case<'_>) -> anyhow::Result<String> {
 }
 
 pub(super) fn zero_replicas(case: &Case<'_>) -> anyhow::Result<String> {
-    case.deploy(&Application::staged(case.name).canary("/spec", json!({"replicas": 0})))?;
+    case.deploy(&Application::staged(case.name).with_canary_workload("/spec", json!({"replicas": 0})))?;
     let change = case.publish(ALSO_GOOD, true)?;
     ensure_contains("the message", &case.await_reason(&change, "Untested")?, &["canary"])?;
-    let took = change.age();
+    let elapsed = change.time_since_approval();
     case.wait_until("Ready and Delivered", "configset", case.name, |set| {
-        has(set, "Ready") && has(set, "Delivered")
+        is_condition_true(set, "Ready") && is_condition_true(set, "Delivered")
     })?;
     case.await_pods(case.name, ALSO_GOOD)?;
-    Ok(format!("Untested {took} after the approval"))
+    Ok(format!("Untested {elapsed} after the approval"))
 }

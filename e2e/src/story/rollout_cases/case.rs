@@ -7,14 +7,14 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::Run;
+use super::CaseFn;
 use super::manifests::{self, Application, CASE_LABEL, WORKLOAD_LABEL};
 use super::prometheus::Prometheus;
-use crate::harness::console::{Look, seconds};
-use crate::harness::kubectl::{condition, is_true, text_at};
+use crate::harness::console::{PollResult, format_duration};
+use crate::harness::kubectl::{check_condition, condition, text_at};
 use crate::harness::watcher::Watcher;
 use crate::story::govern::OTHER_ADMIN;
-use crate::story::{NAMESPACE, PATIENCE, SYSTEM, Stage, last_lines, publish};
+use crate::story::{DemoContext, NAMESPACE, STEP_TIMEOUT, SYSTEM_NAMESPACE, last_lines, publish};
 
 /// The editor and the publisher of `/teams`.
 pub(super) const EDITOR: &str = "cleo";
@@ -22,7 +22,7 @@ pub(super) const PUBLISHER: &str = "dan";
 /// The mode with which an application is deployed, and a second healthy one.
 pub(super) const GOOD: &str = "healthy";
 pub(super) const ALSO_GOOD: &str = "healthy too";
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One running case.
 pub(super) struct Case<'a> {
@@ -30,7 +30,7 @@ pub(super) struct Case<'a> {
     pub(super) name: &'static str,
     /// Name of its canary workload and `ConfigMap`.
     pub(super) canary: String,
-    pub(super) stage: &'a Stage<'a>,
+    pub(super) demo: &'a DemoContext<'a>,
     pub(super) watcher: &'a Watcher,
     pub(super) prometheus: &'a Prometheus<'a>,
     started: Instant,
@@ -44,22 +44,22 @@ pub(super) struct Change {
 
 impl Change {
     /// The time since the approval, for a report.
-    pub(super) fn age(&self) -> String {
-        seconds(Timestamp::now().duration_since(self.approved).unsigned_abs())
+    pub(super) fn time_since_approval(&self) -> String {
+        format_duration(Timestamp::now().duration_since(self.approved).unsigned_abs())
     }
 }
 
 impl<'a> Case<'a> {
     pub(super) fn new(
         name: &'static str,
-        stage: &'a Stage<'a>,
+        demo: &'a DemoContext<'a>,
         watcher: &'a Watcher,
         prometheus: &'a Prometheus<'a>,
     ) -> Self {
         Self {
             name,
             canary: manifests::canary_name(name),
-            stage,
+            demo,
             watcher,
             prometheus,
             started: Instant::now(),
@@ -67,53 +67,57 @@ impl<'a> Case<'a> {
     }
 
     /// Runs the case and removes its workloads. Returns its result and duration.
-    pub(super) fn run(&self, run: Run) -> anyhow::Result<(String, Duration)> {
+    pub(super) fn run(&self, run: CaseFn) -> anyhow::Result<(String, Duration)> {
         let result = run(self);
-        let took = self.started.elapsed();
+        let elapsed = self.started.elapsed();
         match &result {
             Ok(result) => self.log(&format!("ok: {result}")),
             Err(error) => self.log(&format!("FAILED: {error:#}\n{}", self.diagnostics())),
         }
         let selector = format!("{CASE_LABEL}={}", self.name);
         let removed = self.kubectl(&["delete", "deployments,statefulsets", "-l", &selector, "--wait=false"]);
-        result.and_then(|result| removed.map(|_| (result, took)))
+        result.and_then(|result| removed.map(|_| (result, elapsed)))
     }
 
     pub(super) fn log(&self, text: &str) {
         let prefix = format!("[{} {} s]", self.name, self.started.elapsed().as_secs());
         for line in text.lines() {
-            self.stage.console.note(&format!("{prefix} {line}"));
+            self.demo.console.note(&format!("{prefix} {line}"));
         }
     }
 
     /// Runs `kubectl` as the admin.
     pub(super) fn kubectl(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        self.stage.kubectl.quiet(arguments)
+        self.demo.kubectl.run_silently(arguments)
     }
 
-    pub(super) fn kubectl_as(&self, person: &str, arguments: &[&str]) -> anyhow::Result<String> {
-        self.kubectl(&[arguments, &["--context", person]].concat())
+    pub(super) fn kubectl_as(&self, user: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        self.kubectl(&[arguments, &["--context", user]].concat())
     }
 
     /// Applies objects as the admin.
     pub(super) fn apply(&self, objects: &[Value]) -> anyhow::Result<()> {
-        apply(self.stage, None, objects)
+        apply(self.demo, None, objects)
     }
 
     /// Polls `look` until it finds something. It should read the watcher, or be cheap in another way.
-    pub(super) fn wait<T>(&self, what: &str, mut look: impl FnMut() -> anyhow::Result<Look<T>>) -> anyhow::Result<T> {
+    pub(super) fn wait<T>(
+        &self,
+        what: &str,
+        mut check: impl FnMut() -> anyhow::Result<PollResult<T>>,
+    ) -> anyhow::Result<T> {
         let started = Instant::now();
         loop {
             self.watcher.ensure_running()?;
-            match look()? {
-                Look::Found(found) => return Ok(found),
-                Look::NotYet(seen) => anyhow::ensure!(
-                    started.elapsed() < PATIENCE,
-                    "waited {} for {what}; last seen: {seen}",
-                    seconds(PATIENCE)
+            match check()? {
+                PollResult::Found(found) => return Ok(found),
+                PollResult::NotYet(status) => anyhow::ensure!(
+                    started.elapsed() < STEP_TIMEOUT,
+                    "waited {} for {what}; last seen: {status}",
+                    format_duration(STEP_TIMEOUT)
                 ),
             }
-            std::thread::sleep(POLL);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -123,14 +127,14 @@ impl<'a> Case<'a> {
         what: &str,
         kind: &'static str,
         name: &str,
-        holds: impl Fn(&Value) -> bool,
+        predicate: impl Fn(&Value) -> bool,
     ) -> anyhow::Result<Arc<Value>> {
         self.wait(&format!("{what} ({kind} {name})"), || {
             let object = self.watcher.get(kind, name);
-            Ok(if holds(&object) {
-                Look::Found(object)
+            Ok(if predicate(&object) {
+                PollResult::Found(object)
             } else {
-                Look::NotYet(conditions(&object))
+                PollResult::NotYet(describe_conditions(&object))
             })
         })
     }
@@ -146,10 +150,12 @@ impl<'a> Case<'a> {
         if let Some(projections) = application.spec.get("projections") {
             plain["projections"] = json!([{"configMapName": projections[0]["configMapName"], "format": "keys"}]);
         }
-        self.declare(&plain)?;
+        self.apply_namespace(&plain)?;
         self.publish(mode, false)?;
-        self.wait_until("the first value", "configset", self.name, |set| has(set, "Ready"))?;
-        self.declare(&application.spec)?;
+        self.wait_until("the first value", "configset", self.name, |set| {
+            is_condition_true(set, "Ready")
+        })?;
+        self.apply_namespace(&application.spec)?;
         if application.spec.get("projections").is_some() {
             self.await_config_map(&self.canary, mode)?;
             self.await_config_map(self.name, mode)?;
@@ -159,21 +165,22 @@ impl<'a> Case<'a> {
             self.await_pods(text_at(workload, "/metadata/name"), mode)?;
         }
         self.wait_until("an idle namespace", "confignamespace", self.name, |object| {
-            has(object, "Ready") && (condition(object, "Delivered").is_none() || has(object, "Delivered"))
+            is_condition_true(object, "Ready")
+                && (condition(object, "Delivered").is_none() || is_condition_true(object, "Delivered"))
         })?;
         self.log("deployed");
         Ok(())
     }
 
     /// Applies the `ConfigNamespace` with the fields in `spec`, and waits until they are in force.
-    pub(super) fn declare(&self, spec: &Value) -> anyhow::Result<()> {
+    pub(super) fn apply_namespace(&self, spec: &Value) -> anyhow::Result<()> {
         self.apply(&[manifests::config_namespace(self.name, spec)])?;
         let generation = self.generation("confignamespace")?;
         let object = self.wait_until("a decision", "confignamespace", self.name, |object| {
-            let is_decided = has(object, "Ready") || has(object, "GovernancePending");
+            let is_decided = is_condition_true(object, "Ready") || is_condition_true(object, "GovernancePending");
             object["status"]["observedGeneration"] == generation && is_decided
         })?;
-        if has(&object, "GovernancePending") {
+        if is_condition_true(&object, "GovernancePending") {
             // A first projection makes the operator a viewer. Adding a rollout, a watch or a check needs no approval.
             let loosens = text_at(&object, "/status/governance/loosens");
             anyhow::ensure!(
@@ -187,7 +194,7 @@ impl<'a> Case<'a> {
 
     /// The second admin approves the pending change of the `ConfigNamespace`; waits until it is in force.
     pub(super) fn approve_governance(&self, object: &Value) -> anyhow::Result<()> {
-        let review = publish::review(OTHER_ADMIN, text_at(object, "/status/governance/digest"), "Agreed");
+        let review = publish::review_patch(OTHER_ADMIN, text_at(object, "/status/governance/digest"), "Agreed");
         let patch = [
             "patch",
             "confignamespace",
@@ -198,21 +205,22 @@ impl<'a> Case<'a> {
             &review,
         ];
         self.kubectl_as(OTHER_ADMIN, &patch)?;
-        let is_applied = |object: &Value| has(object, "Ready") && !has(object, "GovernancePending");
+        let is_applied =
+            |object: &Value| is_condition_true(object, "Ready") && !is_condition_true(object, "GovernancePending");
         self.wait_until("the approved spec", "confignamespace", self.name, is_applied)
             .map(drop)
     }
 
     /// The generation of the case's object of this kind. It asks the API server, because the watcher may lag behind a write.
     pub(super) fn generation(&self, kind: &str) -> anyhow::Result<Value> {
-        let object = self.stage.kubectl.get(NAMESPACE, kind, self.name)?;
+        let object = self.demo.kubectl.get(NAMESPACE, kind, self.name)?;
         Ok(object.with_context(|| format!("the {kind} is gone"))?["metadata"]["generation"].take())
     }
 
     /// The editor sets `mode` in the `ConfigSet`. Returns its request once that awaits a review.
     pub(super) fn submit(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Arc<Value>> {
         apply(
-            self.stage,
+            self.demo,
             Some(EDITOR),
             &[manifests::config_set(self.name, mode, auto_undo)],
         )?;
@@ -237,9 +245,9 @@ impl<'a> Case<'a> {
             "unexpected warnings: {warnings}"
         );
         let name = text_at(&request, "/metadata/name");
-        let review = publish::review(PUBLISHER, text_at(&request, "/status/digest"), "Looks fine");
+        let review = publish::review_patch(PUBLISHER, text_at(&request, "/status/digest"), "Looks fine");
         let approved = Timestamp::now();
-        self.kubectl_as(PUBLISHER, &publish::approval(name, &review))?;
+        self.kubectl_as(PUBLISHER, &publish::approval_arguments(name, &review))?;
         self.log(&format!("approved {mode:?}"));
         Ok(Change {
             request: name.to_owned(),
@@ -253,7 +261,7 @@ impl<'a> Case<'a> {
     }
 
     /// Sends a GET request to the application in a pod.
-    pub(super) fn call(&self, pod: &Value, path: &str) -> anyhow::Result<String> {
+    pub(super) fn http_get(&self, pod: &Value, path: &str) -> anyhow::Result<String> {
         let name = text_at(pod, "/metadata/name");
         self.kubectl(&[
             "get",
@@ -277,7 +285,7 @@ impl<'a> Case<'a> {
                 .watcher
                 .history(kind, name)
                 .iter()
-                .map(|object| conditions(object))
+                .map(|object| describe_conditions(object))
                 .collect();
             history.dedup();
             parts.push(format!(
@@ -288,7 +296,7 @@ impl<'a> Case<'a> {
         for command in [
             "get pods".to_owned(),
             "get events --sort-by=.lastTimestamp".to_owned(),
-            format!("-n {SYSTEM} logs -l app.kubernetes.io/name=confman-operator --tail=-1"),
+            format!("-n {SYSTEM_NAMESPACE} logs -l app.kubernetes.io/name=confman-operator --tail=-1"),
         ] {
             let output = self.kubectl(&command.split(' ').collect::<Vec<_>>());
             let output = output.unwrap_or_else(|error| format!("{}: {error:#}", self.name));
@@ -300,12 +308,12 @@ impl<'a> Case<'a> {
 }
 
 /// Whether a condition is true for the object's newest generation.
-pub(super) fn has(object: &Value, kind: &str) -> bool {
-    matches!(is_true(object, kind), Look::Found(()))
+pub(super) fn is_condition_true(object: &Value, kind: &str) -> bool {
+    matches!(check_condition(object, kind), PollResult::Found(()))
 }
 
 /// The conditions that concern a rollout, on one line.
-fn conditions(object: &Value) -> String {
+fn describe_conditions(object: &Value) -> String {
     let shown = ["Ready", "Stalled", "GovernancePending", "Delivered"]
         .into_iter()
         .filter_map(|kind| {
@@ -317,21 +325,21 @@ fn conditions(object: &Value) -> String {
 }
 
 /// Writes objects to a temporary manifest, with the names of this run's images.
-pub(super) fn manifest_file(stage: &Stage<'_>, objects: &[Value]) -> anyhow::Result<tempfile::NamedTempFile> {
+pub(super) fn manifest_file(demo: &DemoContext<'_>, objects: &[Value]) -> anyhow::Result<tempfile::NamedTempFile> {
     let mut text = objects.iter().map(Value::to_string).collect::<Vec<_>>().join("\n");
-    for (old, new) in &stage.replacements {
+    for (old, new) in &demo.replacements {
         text = text.replace(old, new);
     }
-    let file = tempfile::NamedTempFile::new_in(&stage.folder).context("create a manifest")?;
+    let file = tempfile::NamedTempFile::new_in(&demo.dir).context("create a manifest")?;
     std::fs::write(&file, text).context("write a manifest")?;
     Ok(file)
 }
 
 /// Applies objects as `person`, or as the admin.
-pub(super) fn apply(stage: &Stage<'_>, person: Option<&str>, objects: &[Value]) -> anyhow::Result<()> {
-    let file = manifest_file(stage, objects)?;
+pub(super) fn apply(demo: &DemoContext<'_>, user: Option<&str>, objects: &[Value]) -> anyhow::Result<()> {
+    let file = manifest_file(demo, objects)?;
     let path = file.path().display().to_string();
     let mut arguments = vec!["apply", "-f", &path];
-    arguments.extend(person.into_iter().flat_map(|person| ["--context", person]));
-    stage.kubectl.quiet(&arguments).map(drop)
+    arguments.extend(user.into_iter().flat_map(|user| ["--context", user]));
+    demo.kubectl.run_silently(&arguments).map(drop)
 }

@@ -8,37 +8,37 @@ use serde_json::{Value, json};
 
 use super::case::{ALSO_GOOD, Case, Change, GOOD};
 use super::manifests::Application;
-use crate::harness::console::{Look, seconds};
+use crate::harness::console::{PollResult, format_duration};
 
 /// The highest share of failed requests that the check accepts. The mode `errors` fails half of them.
-const MAX: f64 = 0.05;
+const MAX_ERROR_RATIO: f64 = 0.05;
 /// From the first breach to the undo.
-const UNDO_LIMIT: Duration = Duration::from_mins(1);
+const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
 /// Longer than the three evaluations that fail a stage.
-const HOLD: Duration = Duration::from_secs(40);
+const BLOCK_DURATION: Duration = Duration::from_secs(40);
 
-fn error_ratio(workload: &str) -> String {
+fn error_ratio_query(workload: &str) -> String {
     let rate = |metric| format!("sum(rate({metric}{{workload=\"{workload}\"}}[15s]))");
     format!("{} / {}", rate("app_errors_total"), rate("app_requests_total"))
 }
 
 /// A list with one check, of the error ratio of `workload`.
 pub(super) fn error_check(workload: &str) -> Value {
-    json!([{"name": "errors", "query": error_ratio(workload), "max": MAX}])
+    json!([{"name": "errors", "query": error_ratio_query(workload), "max": MAX_ERROR_RATIO}])
 }
 
 fn application(case: &Case<'_>, soak: &str) -> Application {
-    Application::staged(case.name).canary_stage(json!({"soak": soak, "checks": error_check(&case.canary)}))
+    Application::staged(case.name).with_canary_stage(json!({"soak": soak, "checks": error_check(&case.canary)}))
 }
 
 /// Waits until the error ratio of `workload` satisfies `comparison` with the maximum.
 pub(super) fn await_ratio(case: &Case<'_>, workload: &str, comparison: &str) -> anyhow::Result<()> {
-    let query = format!("{} {comparison} {MAX}", error_ratio(workload));
+    let query = format!("{} {comparison} {MAX_ERROR_RATIO}", error_ratio_query(workload));
     let since = Timestamp::now();
     case.wait(&query, || {
         std::thread::sleep(Duration::from_secs(3));
         let first = case.prometheus.first_result(&query, since)?;
-        Ok(first.map_or_else(|| Look::NotYet("no result".to_owned()), |_| Look::Found(())))
+        Ok(first.map_or_else(|| PollResult::NotYet("no result".to_owned()), |_| PollResult::Found(())))
     })
 }
 
@@ -49,35 +49,38 @@ pub(super) fn await_undo_by_check(
     workload: &str,
     prefix: &str,
 ) -> anyhow::Result<String> {
-    let query = error_ratio(workload);
-    let message = case.await_undone(change, &[prefix, &query, &format!("above max {MAX}")])?;
-    let (undone, since_approval) = (Timestamp::now(), change.age());
+    let query = error_ratio_query(workload);
+    let message = case.await_undone(change, &[prefix, &query, &format!("above max {MAX_ERROR_RATIO}")])?;
+    let (undone, since_approval) = (Timestamp::now(), change.time_since_approval());
     let value = message
         .split_once("check errors is ")
         .and_then(|(_, rest)| rest.split_once(','));
     let (value, _) = value.with_context(|| format!("the cause has no value: {message}"))?;
-    anyhow::ensure!((MAX..=1.0).contains(&value.parse()?), "{value} is no breach");
+    anyhow::ensure!(
+        (MAX_ERROR_RATIO..=1.0).contains(&value.parse()?),
+        "{value} is no breach"
+    );
     case.ensure_audited(&[&query, &format!("check errors is {value},")])?;
 
     let breach = case
         .prometheus
-        .first_result(&format!("{query} > {MAX}"), change.approved)?;
-    let took = Duration::try_from(undone.duration_since(breach.context("Prometheus recorded no breach")?))?;
+        .first_result(&format!("{query} > {MAX_ERROR_RATIO}"), change.approved)?;
+    let elapsed = Duration::try_from(undone.duration_since(breach.context("Prometheus recorded no breach")?))?;
     anyhow::ensure!(
-        took < UNDO_LIMIT,
+        elapsed < MAX_UNDO_TIME,
         "undone only {} after the first breach",
-        seconds(took)
+        format_duration(elapsed)
     );
     case.await_pods(workload, GOOD)?;
     await_ratio(case, workload, "<")?;
     Ok(format!(
         "undone {} after the first breach, {since_approval} after the approval",
-        seconds(took)
+        format_duration(elapsed)
     ))
 }
 
 pub(super) fn errors_are_undone(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.share();
+    let _prometheus = case.prometheus.lock_shared();
     case.deploy(&application(case, "2m"))?;
     await_ratio(case, &case.canary, "<")?;
     let main = case.main_version();
@@ -88,13 +91,13 @@ pub(super) fn errors_are_undone(case: &Case<'_>) -> anyhow::Result<String> {
 }
 
 pub(super) fn good_value_passes(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.share();
+    let _prometheus = case.prometheus.lock_shared();
     case.deploy(&application(case, "40s"))?;
     await_ratio(case, &case.canary, "<")?;
     let change = case.publish(ALSO_GOOD, true)?;
     case.await_delivered(&change, ALSO_GOOD)?;
     case.ensure_never(&change, "RolloutBlocked")?;
-    Ok(format!("delivered {} after the approval", change.age()))
+    Ok(format!("delivered {} after the approval", change.time_since_approval()))
 }
 
 /// Publishes `mode`, and expects a lasting block for the `expected` cause. Returns the change and the time until it was blocked.
@@ -102,25 +105,25 @@ fn expect_block(case: &Case<'_>, mode: &str, expected: &[&str]) -> anyhow::Resul
     let main = case.main_version();
     let change = case.publish(mode, true)?;
     case.await_stalled(&change, "RolloutBlocked", expected)?;
-    let blocked = change.age();
-    case.ensure_stays(&change, "RolloutBlocked", HOLD)?;
+    let blocked = change.time_since_approval();
+    case.ensure_stays(&change, "RolloutBlocked", BLOCK_DURATION)?;
     case.ensure_never(&change, "RolloutFailed")?;
     case.ensure_main_untouched(&main)?;
     Ok((change, format!("blocked {blocked} after the approval, and not undone")))
 }
 
 pub(super) fn no_data_blocks(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.share();
+    let _prometheus = case.prometheus.lock_shared();
     let stage = json!({"deadline": "30s", "checks": error_check("misspelt")});
-    case.deploy(&Application::staged(case.name).canary_stage(stage))?;
+    case.deploy(&Application::staged(case.name).with_canary_stage(stage))?;
     Ok(expect_block(case, ALSO_GOOD, &["check errors", "no data"])?.1)
 }
 
 /// The application fails requests before and after the change. The fix that follows must not be blocked.
 pub(super) fn failing_before_blocks(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.share();
+    let _prometheus = case.prometheus.lock_shared();
     case.deploy_with(
-        &application(case, "10s").canary_stage(json!({"deadline": "30s"})),
+        &application(case, "10s").with_canary_stage(json!({"deadline": "30s"})),
         "errors",
     )?;
     await_ratio(case, &case.canary, ">")?;
@@ -129,20 +132,23 @@ pub(super) fn failing_before_blocks(case: &Case<'_>) -> anyhow::Result<String> {
     let (_, result) = expect_block(case, "errors still", &["check errors", "was failing before the change"])?;
     let fix = case.publish(GOOD, true)?;
     case.await_delivered(&fix, GOOD)?;
-    Ok(format!("{result}; a fix was delivered in {}", fix.age()))
+    Ok(format!(
+        "{result}; a fix was delivered in {}",
+        fix.time_since_approval()
+    ))
 }
 
 pub(super) fn unreachable_prometheus_blocks(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.reserve();
+    let _prometheus = case.prometheus.lock_exclusive();
     case.deploy(&application(case, "10s"))?;
     case.prometheus.stop()?;
     let blocked = expect_block(case, ALSO_GOOD, &["Prometheus"]);
     case.prometheus.start()?;
     let (change, result) = blocked?;
-    let restarted = change.age();
+    let restarted = change.time_since_approval();
     case.await_delivered(&change, ALSO_GOOD)?;
     Ok(format!(
         "{result}; Prometheus back after {restarted}, delivered after {}",
-        change.age()
+        change.time_since_approval()
     ))
 }

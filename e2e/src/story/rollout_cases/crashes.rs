@@ -3,47 +3,47 @@
 use anyhow::Context as _;
 use serde_json::json;
 
-use super::assertions::reason_of;
+use super::assertions::reason_and_message;
 use super::case::{Case, GOOD};
 use super::manifests::{Application, CONTAINER};
 
 pub(super) fn slow_crash(case: &Case<'_>) -> anyhow::Result<String> {
-    case.deploy(&Application::staged(case.name).canary_stage(json!({"soak": null})))?;
+    case.deploy(&Application::staged(case.name).with_canary_stage(json!({"soak": null})))?;
     case.expect_undo_in_canary("exit-after 22", &["crash-looping"], |_| Ok(()))
 }
 
 pub(super) fn failed_liveness_probe(case: &Case<'_>) -> anyhow::Result<String> {
     let default_probe = json!({"livenessProbe": {"httpGet": {"path": "/live", "port": 8080}}});
-    let application = Application::staged(case.name).canary_stage(json!({"soak": null}));
-    case.deploy(&application.canary(CONTAINER, default_probe))?;
+    let application = Application::staged(case.name).with_canary_stage(json!({"soak": null}));
+    case.deploy(&application.with_canary_workload(CONTAINER, default_probe))?;
     case.expect_undo_in_canary("hang", &["liveness probe"], |_| Ok(()))
 }
 
 /// The canary, which passed first, begins to crash after the last stage has passed too.
 pub(super) fn crash_during_bake(case: &Case<'_>) -> anyhow::Result<String> {
-    case.deploy(&Application::staged(case.name).rollout(json!({"bake": null})))?;
+    case.deploy(&Application::staged(case.name).with_rollout(json!({"bake": null})))?;
     let change = case.publish("fragile", true)?;
     case.await_reason(&change, "Baking")?;
     case.await_pods(case.name, "fragile")?;
     case.await_pods(&case.canary, "fragile")?;
     let pod = case.pods(&case.canary).pop().context("the canary has no pod")?;
-    case.call(&pod, "/break")?;
-    let broken = change.age();
+    case.http_get(&pod, "/break")?;
+    let broken = change.time_since_approval();
     case.await_undone(&change, &[&format!("pod {}-", case.canary), "crash-looping"])?;
-    let undone = change.age();
+    let undone = change.time_since_approval();
     for workload in [&case.canary, case.name] {
         case.await_config_map(workload, GOOD)?;
         case.await_pods(workload, GOOD)?;
     }
     Ok(format!(
         "never Delivered; crashing {broken} after the approval, undone after {undone}, both stages back after {}",
-        change.age()
+        change.time_since_approval()
     ))
 }
 
 /// Reloader answers the change of the `ConfigMap` by editing the pod template, just after the operator has.
 pub(super) fn reloader_edit(case: &Case<'_>) -> anyhow::Result<String> {
-    case.deploy(&Application::staged(case.name).canary_stage(json!({"soak": null})))?;
+    case.deploy(&Application::staged(case.name).with_canary_stage(json!({"soak": null})))?;
     case.expect_undo_in_canary("exit-after 5", &["crash-looping"], |change| {
         case.wait_until("the restart", "deployment", &case.canary, |canary| {
             canary["metadata"]["generation"] != 1
@@ -52,7 +52,7 @@ pub(super) fn reloader_edit(case: &Case<'_>) -> anyhow::Result<String> {
         case.kubectl(&["set", "env", "deployment", &case.canary, variable])?;
         let request = case.watcher.get("publishrequest", &change.request);
         anyhow::ensure!(
-            reason_of(&request, "Delivered").0 != "Undone",
+            reason_and_message(&request, "Delivered").0 != "Undone",
             "the edit came too late to test anything"
         );
         Ok(())

@@ -20,7 +20,7 @@ fn pod_identities(case: &Case<'_>) -> Vec<[Value; 2]> {
 }
 
 pub(super) fn errors_are_undone(case: &Case<'_>) -> anyhow::Result<String> {
-    let _prometheus = case.prometheus.share();
+    let _prometheus = case.prometheus.lock_shared();
     let mut application = Application::watched(case.name);
     application.spec["watch"]["checks"] = error_check(case.name);
     case.deploy(&application)?;
@@ -41,24 +41,24 @@ pub(super) fn crash_is_undone(case: &Case<'_>) -> anyhow::Result<String> {
     let pod = format!("pod {}-", case.name);
     let expected = ["watch failed: ", &pod, "crash-looping"];
     case.await_undone(&change, &expected)?;
-    let undone = change.age();
+    let undone = change.time_since_approval();
     case.ensure_audited(&expected)?;
     case.await_pods(case.name, GOOD)?;
     case.ensure_main_untouched(&workload)?;
     Ok(format!(
         "undone {undone} after the approval, pods healthy after {}",
-        change.age()
+        change.time_since_approval()
     ))
 }
 
 /// Every other case asserts that its requests have no warning.
 pub(super) fn undo_without_trigger_warns(case: &Case<'_>) -> anyhow::Result<String> {
     const CODE: &str = "AutoUndoWithoutTrigger";
-    case.declare(&json!({"projections": [{"configMapName": case.name, "format": "keys"}]}))?;
-    let manifest = manifest_file(case.stage, &[manifests::config_set(case.name, GOOD, true)])?;
+    case.apply_namespace(&json!({"projections": [{"configMapName": case.name, "format": "keys"}]}))?;
+    let manifest = manifest_file(case.demo, &[manifests::config_set(case.name, GOOD, true)])?;
     let diff = ["confman", "diff", "-f", &manifest.path().display().to_string()];
     // Its exit code tells whether there is a difference.
-    let diff = case.stage.kubectl.command(Some(EDITOR), &diff).output()?;
+    let diff = case.demo.kubectl.command(Some(EDITOR), &diff).output()?;
     let diff = String::from_utf8_lossy(&[diff.stdout, diff.stderr].concat()).into_owned();
 
     let request = case.submit(GOOD, true)?;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::story::{CLUSTER, READER_KEY, SYSTEM};
+use crate::story::{CLUSTER, READER_KEY_SECRET, SYSTEM_NAMESPACE};
 
 /// The one key of each config namespace. The `serve` command of `reader` documents its values.
 pub(super) const KEY: &str = "MODE";
@@ -25,13 +25,12 @@ impl Application {
     /// A canary and a main Deployment of one pod each, with short soaks and a short bake.
     pub(super) fn staged(name: &str) -> Self {
         let canary = canary_name(name);
-        let stage =
-            |stage: &str, workload: &str| json!({"name": stage, "soak": "10s", "workloads": [reference(workload)]});
+        let stage = |stage: &str, workload: &str| json!({"name": stage, "soak": "10s", "workloads": [workload_reference(workload)]});
         let rollout = json!({"bake": "10s", "stages": [stage("canary", &canary), stage("main", name)]});
         let workloads = [&canary, name].map(|workload| {
             let mut deployment = deployment(name, workload);
             deployment["metadata"]["annotations"] = json!({"confman.io/rollout": name});
-            set(
+            set_fields(
                 &mut deployment,
                 CONTAINER,
                 json!({"envFrom": [{"configMapRef": {"name": workload}}]}),
@@ -49,31 +48,31 @@ impl Application {
         let mut deployment = deployment(name, name);
         deployment["spec"]["replicas"] = json!(2);
         let url = format!("http://{CLUSTER}:8080/api/v1/config/teams/{name}/{KEY}");
-        let api_key = json!({"secretKeyRef": {"name": READER_KEY, "key": "api-key"}});
+        let api_key = json!({"secretKeyRef": {"name": READER_KEY_SECRET, "key": "api-key"}});
         let polling =
             json!({"args": ["serve", name, "--poll", url], "env": [{"name": "CONFMAN_API_KEY", "valueFrom": api_key}]});
-        set(&mut deployment, CONTAINER, polling);
+        set_fields(&mut deployment, CONTAINER, polling);
         Self {
-            spec: json!({"watch": {"bake": "3m", "workloads": [reference(name)]}}),
+            spec: json!({"watch": {"bake": "3m", "workloads": [workload_reference(name)]}}),
             workloads: vec![deployment],
         }
     }
 
     /// Sets fields of the rollout.
-    pub(super) fn rollout(mut self, fields: Value) -> Self {
-        set(&mut self.spec, "/projections/0/rollout", fields);
+    pub(super) fn with_rollout(mut self, fields: Value) -> Self {
+        set_fields(&mut self.spec, "/projections/0/rollout", fields);
         self
     }
 
     /// Sets fields of the canary stage.
-    pub(super) fn canary_stage(mut self, fields: Value) -> Self {
-        set(&mut self.spec, "/projections/0/rollout/stages/0", fields);
+    pub(super) fn with_canary_stage(mut self, fields: Value) -> Self {
+        set_fields(&mut self.spec, "/projections/0/rollout/stages/0", fields);
         self
     }
 
     /// Sets fields of the canary workload, in the object at `pointer`.
-    pub(super) fn canary(mut self, pointer: &str, fields: Value) -> Self {
-        set(&mut self.workloads[0], pointer, fields);
+    pub(super) fn with_canary_workload(mut self, pointer: &str, fields: Value) -> Self {
+        set_fields(&mut self.workloads[0], pointer, fields);
         self
     }
 }
@@ -84,7 +83,7 @@ pub(super) fn canary_name(name: &str) -> String {
 }
 
 /// Sets the `fields` of the object at `pointer`, and removes those that are `null`.
-fn set(document: &mut Value, pointer: &str, fields: Value) {
+fn set_fields(document: &mut Value, pointer: &str, fields: Value) {
     match (document.pointer_mut(pointer), fields) {
         (Some(Value::Object(object)), Value::Object(fields)) => {
             object.extend(fields);
@@ -94,7 +93,7 @@ fn set(document: &mut Value, pointer: &str, fields: Value) {
     }
 }
 
-fn reference(workload: &str) -> Value {
+fn workload_reference(workload: &str) -> Value {
     json!({"kind": "Deployment", "name": workload})
 }
 
@@ -136,7 +135,7 @@ pub(super) fn config_namespace(name: &str, spec: &Value) -> Value {
         "metadata": {"name": name},
         "spec": {"clusterRef": {"name": CLUSTER}, "path": format!("/teams/{name}")},
     });
-    set(&mut object, "/spec", spec.clone());
+    set_fields(&mut object, "/spec", spec.clone());
     object
 }
 
@@ -167,6 +166,6 @@ pub(super) fn role_binding(name: &str, cluster_role: &str, subject: &Value) -> V
 
 /// Lets the operator read and restart the workloads.
 pub(super) fn operator_binding() -> Value {
-    let operator = json!({"kind": "ServiceAccount", "name": "confman-operator", "namespace": SYSTEM});
+    let operator = json!({"kind": "ServiceAccount", "name": "confman-operator", "namespace": SYSTEM_NAMESPACE});
     role_binding("confman-rollout", "confman-rollout", &operator)
 }

@@ -8,34 +8,34 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::harness::prometheus;
-use crate::story::{CLUSTER, NAMESPACE, Stage};
+use crate::story::{CLUSTER, DemoContext, NAMESPACE};
 
 const IMAGE: &str = "localhost/prometheus:dev";
 const MANIFEST: &str = "e2e/src/story/rollout_cases/prometheus.yaml";
 
 pub(super) struct Prometheus<'a> {
-    stage: &'a Stage<'a>,
+    demo: &'a DemoContext<'a>,
     /// A cluster names one Prometheus, so the case that stops it must not overlap with those that query it.
     users: RwLock<()>,
 }
 
 impl<'a> Prometheus<'a> {
-    pub(super) fn new(stage: &'a Stage<'a>) -> Self {
+    pub(super) fn new(demo: &'a DemoContext<'a>) -> Self {
         Self {
-            stage,
+            demo,
             users: RwLock::new(()),
         }
     }
 
     /// Starts it, and names it in the `ConfmanCluster`.
     pub(super) fn install(&self) -> anyhow::Result<()> {
-        let stage = self.stage;
-        stage
-            .kubernetes
-            .load_image(stage.console, IMAGE, &prometheus::binary()?)?;
-        stage.kubectl.briefly(stage.console, &["apply", "-f", MANIFEST])?;
+        let demo = self.demo;
+        demo.kubernetes
+            .load_image(demo.console, IMAGE, &prometheus::binary()?)?;
+        demo.kubectl
+            .run_hiding_output(demo.console, &["apply", "-f", MANIFEST])?;
         let patch = json!({"spec": {"prometheus": {"url": format!("http://prometheus.{NAMESPACE}:9090")}}});
-        stage.admin(&[
+        demo.run_as_admin(&[
             "patch",
             "confmancluster",
             CLUSTER,
@@ -43,33 +43,33 @@ impl<'a> Prometheus<'a> {
             "-p",
             &patch.to_string(),
         ])?;
-        stage.await_condition("confmancluster", CLUSTER, "Ready")?;
-        stage.await_condition("deployment", "prometheus", "Available").map(drop)
+        demo.await_condition("confmancluster", CLUSTER, "Ready")?;
+        demo.await_condition("deployment", "prometheus", "Available").map(drop)
     }
 
     /// Keeps it running for as long as the guard lives.
-    pub(super) fn share(&self) -> RwLockReadGuard<'_, ()> {
+    pub(super) fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
         self.users.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until no other case needs it.
-    pub(super) fn reserve(&self) -> RwLockWriteGuard<'_, ()> {
+    pub(super) fn lock_exclusive(&self) -> RwLockWriteGuard<'_, ()> {
         self.users.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn stop(&self) -> anyhow::Result<()> {
-        let kubectl = &self.stage.kubectl;
-        kubectl.quiet(&["scale", "deployment", "prometheus", "--replicas=0"])?;
+        let kubectl = &self.demo.kubectl;
+        kubectl.run_silently(&["scale", "deployment", "prometheus", "--replicas=0"])?;
         kubectl
-            .quiet(&["delete", "pods", "-l", "app=prometheus", "--ignore-not-found"])
+            .run_silently(&["delete", "pods", "-l", "app=prometheus", "--ignore-not-found"])
             .map(drop)
     }
 
     pub(super) fn start(&self) -> anyhow::Result<()> {
-        let kubectl = &self.stage.kubectl;
-        kubectl.quiet(&["scale", "deployment", "prometheus", "--replicas=1"])?;
+        let kubectl = &self.demo.kubectl;
+        kubectl.run_silently(&["scale", "deployment", "prometheus", "--replicas=1"])?;
         kubectl
-            .quiet(&["rollout", "status", "deployment", "prometheus", "--timeout=5m"])
+            .run_silently(&["rollout", "status", "deployment", "prometheus", "--timeout=5m"])
             .map(drop)
     }
 
@@ -81,7 +81,7 @@ impl<'a> Prometheus<'a> {
             since.as_second(),
             Timestamp::now().as_second()
         );
-        let response = self.stage.kubectl.quiet(&["get", "--raw", &path])?;
+        let response = self.demo.kubectl.run_silently(&["get", "--raw", &path])?;
         let response: Value = serde_json::from_str(&response).context("parse the response of Prometheus")?;
         let first = response.pointer("/data/result/0/values/0/0").and_then(Value::as_i64);
         Ok(first.map(Timestamp::from_second).transpose()?)

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::assertions::is_serving;
 use super::case::{ALSO_GOOD, Case};
 use super::manifests::{Application, CONTAINER};
-use crate::harness::console::seconds;
+use crate::harness::console::format_duration;
 use crate::harness::kubectl::{condition, text_at};
 
 const SOAK: Duration = Duration::from_secs(40);
@@ -18,8 +18,8 @@ fn application(case: &Case<'_>) -> Application {
     // The long timeout keeps a busy machine from failing the probe.
     let probe = json!({"httpGet": {"path": "/ready", "port": 8080}, "periodSeconds": 1, "failureThreshold": 1, "timeoutSeconds": 10});
     Application::staged(case.name)
-        .canary_stage(json!({"soak": format!("{}s", SOAK.as_secs())}))
-        .canary(CONTAINER, json!({"readinessProbe": probe}))
+        .with_canary_stage(json!({"soak": format!("{}s", SOAK.as_secs())}))
+        .with_canary_workload(CONTAINER, json!({"readinessProbe": probe}))
 }
 
 pub(super) fn lost_once(case: &Case<'_>) -> anyhow::Result<String> {
@@ -30,7 +30,7 @@ pub(super) fn lost_once(case: &Case<'_>) -> anyhow::Result<String> {
     std::thread::sleep(SOAK / 4);
     let pod = case.pods(&case.canary).pop().context("the canary has no pod")?;
     let name = text_at(&pod, "/metadata/name");
-    case.call(&pod, "/unready")?;
+    case.http_get(&pod, "/unready")?;
     case.wait_until("lost readiness", "pod", name, |pod| !is_serving(pod))?;
     let pod = case.wait_until("readiness", "pod", name, is_serving)?;
     let ready = condition(&pod, "Ready").context("the pod has no Ready condition")?;
@@ -41,13 +41,13 @@ pub(super) fn lost_once(case: &Case<'_>) -> anyhow::Result<String> {
     anyhow::ensure!(
         soaked >= SOAK,
         "main got the value after an unbroken soak of only {}",
-        seconds(soaked)
+        format_duration(soaked)
     );
     case.await_delivered(&change, ALSO_GOOD)?;
     Ok(format!(
         "delivered; with a soak of {}, main followed {} after the canary was ready again",
-        seconds(SOAK),
-        seconds(soaked)
+        format_duration(SOAK),
+        format_duration(soaked)
     ))
 }
 

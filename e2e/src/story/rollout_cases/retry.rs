@@ -15,11 +15,11 @@ const MODE: &str = "needs backend";
 
 pub(super) fn failure_without_undo(case: &Case<'_>) -> anyhow::Result<String> {
     let spec = json!({"replicas": 2, "strategy": {"rollingUpdate": {"maxUnavailable": 0}}});
-    case.deploy(&Application::staged(case.name).canary("/spec", spec))?;
+    case.deploy(&Application::staged(case.name).with_canary_workload("/spec", spec))?;
     let (main, old_pods) = (case.main_version(), case.pods(&case.canary));
     let change = case.publish(MODE, false)?;
     case.await_reason(&change, "RolloutFailed")?;
-    let failed = change.age();
+    let failed = change.time_since_approval();
     case.await_config_map(&case.canary, GOOD)?;
 
     // The restart with the last good content may have replaced the old pods already.
@@ -44,11 +44,11 @@ pub(super) fn failure_without_undo(case: &Case<'_>) -> anyhow::Result<String> {
     case.ensure_stays(&change, "RolloutFailed", Duration::from_secs(20))?;
     case.ensure_main_untouched(&main)?;
     case.kubectl(&["annotate", "confignamespace", case.name, "confman.io/retry-rollout=1"])?;
-    let retried = change.age();
+    let retried = change.time_since_approval();
     case.await_delivered(&change, MODE)?;
     let age = if is_old(deleted) { "old" } else { "restarted" };
     Ok(format!(
         "failed {failed} after the approval; a deleted {age} pod came back healthy; retried after {retried}, delivered after {}",
-        change.age()
+        change.time_since_approval()
     ))
 }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::Finding;
 
 /// Each crate, and the crates of the workspace that it may depend on.
-const ALLOWED: &[(&str, &[&str])] = &[
+const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("confman-core", &[]),
     ("confman-api", &["confman-core"]),
     ("confman-console", &[]),
@@ -58,7 +58,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
 /// Crates that the tests of any crate may use, besides test support.
 const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
 
-/// A crate that serves only tests needs no row in [`ALLOWED`], and is only ever a dev-dependency.
+/// A crate that serves only tests needs no row in [`ALLOWED_DEPENDENCIES`], and is only ever a dev-dependency.
 fn is_test_support(name: &str) -> bool {
     ["-testing", "-samples", "-fuzz", "-compatibility"]
         .iter()
@@ -138,8 +138,12 @@ pub fn check(metadata: &Metadata) -> Vec<Finding> {
         .iter()
         .filter(|package| !is_test_support(&package.name))
     {
-        let Some((_, allowed)) = ALLOWED.iter().find(|(name, _)| *name == package.name) else {
-            findings.push(Finding::new(&package.name, 0, "has no row in e2e/tidy/src/arrows.rs"));
+        let Some((_, allowed)) = ALLOWED_DEPENDENCIES.iter().find(|(name, _)| *name == package.name) else {
+            findings.push(Finding::new(
+                &package.name,
+                0,
+                "has no row in e2e/tidy/src/dependencies.rs",
+            ));
             continue;
         };
         for dependency in package
@@ -200,7 +204,7 @@ mod tests {
                 "confman-new",
                 "serde",
                 None,
-                Some("has no row in e2e/tidy/src/arrows.rs"),
+                Some("has no row in e2e/tidy/src/dependencies.rs"),
             ),
         ] {
             let expected = Vec::from_iter(expected.map(|text| Finding::new(name, 0, text)));
@@ -209,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn direct_dependencies_are_listed_with_their_kind() {
+    fn direct_dependencies_are_listed_with_kind() {
         let listed = |kind| metadata("confman-core", "insta", kind).direct_dependencies();
         assert_eq!(listed(None), "confman-core -> insta");
         assert_eq!(listed(Some("dev")), "confman-core -> insta (dev)");

@@ -10,7 +10,7 @@ pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let reached: BTreeSet<&str> = modules.map(|module| module.file).collect();
     let dead = files
         .iter()
-        .filter(|file| file.is("rs") && !reached.contains(file.path.as_str()));
+        .filter(|file| file.has_extension("rs") && !reached.contains(file.path.as_str()));
     dead.map(|file| {
         Finding::new(
             &file.path,
@@ -23,14 +23,14 @@ pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
 
 /// Sources of the targets that a manifest of another workspace names, and its library.
 pub fn roots_of_manifest(manifest: &TrackedFile) -> BTreeSet<String> {
-    let folder = manifest.path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let dir = manifest.path.rsplit_once('/').map_or("", |(dir, _)| dir);
     let paths = manifest
         .text
         .lines()
         .filter_map(|line| line.strip_prefix("path = \"")?.strip_suffix('"'));
     paths
         .chain(["src/lib.rs"])
-        .map(|path| format!("{folder}/{path}"))
+        .map(|path| format!("{dir}/{path}"))
         .collect()
 }
 
@@ -38,14 +38,14 @@ pub fn roots_of_manifest(manifest: &TrackedFile) -> BTreeSet<String> {
 mod tests {
     use super::*;
 
-    fn dead(files: &[(&str, &str)]) -> Vec<String> {
+    fn dead_files(files: &[(&str, &str)]) -> Vec<String> {
         let files: Vec<_> = files.iter().map(|(path, text)| TrackedFile::new(path, text)).collect();
         let roots = BTreeSet::from(["node/src/lib.rs".to_owned(), "node/tests/http.rs".to_owned()]);
         check(&files, &roots).into_iter().map(|finding| finding.path).collect()
     }
 
     #[test]
-    fn declared_modules_are_reached() {
+    fn declared_modules_are_reachable() {
         let files = [
             ("node/src/lib.rs", "pub mod http;\n#[cfg(test)]\nmod checks;\n"),
             ("node/src/http.rs", "pub(crate) mod audit;\n"),
@@ -54,11 +54,11 @@ mod tests {
             ("node/tests/http.rs", "mod cases { mod wait; }"),
             ("node/tests/cases/wait.rs", ""),
         ];
-        assert_eq!(dead(&files), Vec::<String>::new());
+        assert_eq!(dead_files(&files), Vec::<String>::new());
     }
 
     #[test]
-    fn a_manifest_of_another_workspace_names_its_targets() {
+    fn external_manifest_yields_target_roots() {
         let text = "[dependencies]\ncore = { path = \"../core\" }\n[[bin]]\nname = \"body\"\npath = \"fuzz_targets/body.rs\"\n";
         let roots = roots_of_manifest(&TrackedFile::new("node/fuzz/Cargo.toml", text));
         let expected = ["node/fuzz/fuzz_targets/body.rs", "node/fuzz/src/lib.rs"];
@@ -66,21 +66,21 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_nothing_declares_is_found() {
+    fn undeclared_file_is_reported() {
         let files = [
             ("node/src/lib.rs", "pub mod http;\n// mod old;\n"),
             ("node/src/old.rs", ""),
         ];
-        assert_eq!(dead(&files), ["node/src/old.rs"]);
+        assert_eq!(dead_files(&files), ["node/src/old.rs"]);
     }
 
     #[test]
-    fn what_only_a_dead_file_declares_is_found_too() {
+    fn module_of_dead_file_is_also_reported() {
         let files = [
             ("node/src/lib.rs", ""),
             ("node/src/old.rs", "mod older;"),
             ("node/src/old/older.rs", ""),
         ];
-        assert_eq!(dead(&files), ["node/src/old.rs", "node/src/old/older.rs"]);
+        assert_eq!(dead_files(&files), ["node/src/old.rs", "node/src/old/older.rs"]);
     }
 }

@@ -10,7 +10,7 @@ use tokio::process::Child;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Each program that a run needs, and the Debian package that has it.
-const PROGRAMS: [(&str, &str); 12] = [
+const REQUIRED_BINARIES: [(&str, &str); 12] = [
     ("ip", "iproute2"),
     ("tc", "iproute2"),
     ("nft", "nftables"),
@@ -25,33 +25,36 @@ const PROGRAMS: [(&str, &str); 12] = [
     ("faketime", "faketime"),
 ];
 /// Set for whoever is inside.
-const INSIDE: &str = "CONFMAN_CHAOS_INSIDE";
+const INSIDE_ENV_VAR: &str = "CONFMAN_CHAOS_INSIDE";
 
 /// True in the room.
 pub fn is_inside() -> bool {
-    std::env::var_os(INSIDE).is_some()
+    std::env::var_os(INSIDE_ENV_VAR).is_some()
 }
 
 /// Runs this program again, with the same arguments, in a room of its own; what it ended with. The room ends with the
 /// thread that polls this first.
 pub async fn enter() -> anyhow::Result<i32> {
-    check_rights()?;
-    let mut room = Command::new("setpriv");
-    room.args(["--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork"])
+    check_prerequisites()?;
+    let mut sandbox = Command::new("setpriv");
+    sandbox
+        .args(["--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork"])
         .args(["--kill-child=KILL", "--mount-proc"])
         .arg(std::env::current_exe().context("find this program")?)
         .args(std::env::args_os().skip(1))
-        .env(INSIDE, "1")
+        .env(INSIDE_ENV_VAR, "1")
         .env("PATH", search_path()?)
         .stdin(Stdio::null());
-    let mut child = tokio::process::Command::from(room).spawn().context("start unshare")?;
+    let mut child = tokio::process::Command::from(sandbox)
+        .spawn()
+        .context("start unshare")?;
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     // Who interrupts this program interrupts the one inside too, which tidies up and ends.
     let status = loop {
         tokio::select! {
             status = child.wait() => break status.context("wait for unshare")?,
             _ = interrupt.recv() => {}
-            _ = terminate.recv() => break terminated(&mut child).await?,
+            _ = terminate.recv() => break kill_sandbox(&mut child).await?,
         }
     };
     // Ended by a signal, as a shell says it.
@@ -59,7 +62,7 @@ pub async fn enter() -> anyhow::Result<i32> {
 }
 
 /// A terminal tells everybody to stop when it is interrupted; who terminates this program tells nobody else.
-async fn terminated(child: &mut Child) -> anyhow::Result<ExitStatus> {
+async fn kill_sandbox(child: &mut Child) -> anyhow::Result<ExitStatus> {
     child.kill().await.context("end the room")?;
     child.wait().await.context("wait for the room")
 }
@@ -67,18 +70,18 @@ async fn terminated(child: &mut Child) -> anyhow::Result<ExitStatus> {
 /// Where programs are looked for: those of root too.
 fn search_path() -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let of_root = ["/usr/sbin", "/sbin"].map(PathBuf::from);
-    std::env::join_paths(std::env::split_paths(&path).chain(of_root)).context("put the search path together")
+    let sbin_dirs = ["/usr/sbin", "/sbin"].map(PathBuf::from);
+    std::env::join_paths(std::env::split_paths(&path).chain(sbin_dirs)).context("put the search path together")
 }
 
 /// Fails where a program or a right is missing, and says which: a fault that cannot be done must not pass for one that
 /// did no harm.
-fn check_rights() -> anyhow::Result<()> {
-    let folders: Vec<_> = std::env::split_paths(&search_path()?).collect();
-    let is_there = |program: &str| folders.iter().any(|folder| folder.join(program).is_file());
-    for (program, package) in PROGRAMS {
+fn check_prerequisites() -> anyhow::Result<()> {
+    let dirs: Vec<_> = std::env::split_paths(&search_path()?).collect();
+    let is_installed = |program: &str| dirs.iter().any(|dir| dir.join(program).is_file());
+    for (program, package) in REQUIRED_BINARIES {
         anyhow::ensure!(
-            is_there(program),
+            is_installed(program),
             "{program} is missing: install the Debian package {package} (e2e/scripts/prepare does it for root)"
         );
     }

@@ -5,14 +5,15 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::history::{Action, Live, Outcome};
+use super::history::{Action, LiveVersion, Outcome};
+pub use crate::compat::chaos_requests::*;
 #[doc(hidden)]
 pub use crate::harness::http::get;
 use crate::harness::http::{self, Connection};
 
 /// A version as a client remembers it, to name it in `If-Match`.
 #[derive(Clone, Debug)]
-pub struct Known {
+pub struct KnownVersion {
     /// The version.
     pub version: u64,
     /// Digest of its value.
@@ -20,18 +21,18 @@ pub struct Known {
 }
 
 /// What came of a call, and what is live by its answer, if it says so.
-pub type Answered = (Outcome, Option<Known>);
+pub type RequestResult = (Outcome, Option<KnownVersion>);
 
 /// Sends `action` on `key`, on the connection that is there or a new one to `address`; waits at most `patience`.
-pub async fn call(
+pub async fn send(
     connection: &mut Option<Connection>,
     address: &str,
     request: &str,
     action: &Action,
-    patience: Duration,
-) -> Answered {
+    timeout: Duration,
+) -> RequestResult {
     if connection.is_none() {
-        match tokio::time::timeout(patience, Connection::open(address)).await {
+        match tokio::time::timeout(timeout, Connection::open(address)).await {
             Ok(Ok(opened)) => *connection = Some(opened),
             Ok(Err(error)) => return (Outcome::Refused(format!("{error:#}")), None),
             Err(_) => return (Outcome::Refused("no connection in time".to_owned()), None),
@@ -46,8 +47,8 @@ pub async fn call(
         let index = open.header("confman-index").and_then(|text| text.parse().ok());
         anyhow::Ok((status, body, index))
     };
-    match tokio::time::timeout(patience, exchange).await {
-        Ok(Ok((status, body, index))) => understand(action, status, &body, index),
+    match tokio::time::timeout(timeout, exchange).await {
+        Ok(Ok((status, body, index))) => classify_response(action, status, &body, index),
         Ok(Err(error)) => {
             *connection = None;
             (Outcome::Unknown(format!("{error:#}")), None)
@@ -60,7 +61,13 @@ pub async fn call(
 }
 
 /// `action` on `key` as an HTTP request; `known` is the version that the action names, and `name` that of a write that can be sent again.
-pub fn request(action: &Action, key: &str, known: Option<&Known>, name: Option<&str>, api_key: &str) -> String {
+pub fn format_request(
+    action: &Action,
+    key: &str,
+    known: Option<&KnownVersion>,
+    name: Option<&str>,
+    api_key: &str,
+) -> String {
     let condition = known.map_or(String::new(), |known| format!("if-match: \"{}\"\r\n", known.digest));
     let name = name.map_or(String::new(), |name| format!("idempotency-key: {name}\r\n"));
     let (method, query, body) = match action {
@@ -69,38 +76,38 @@ pub fn request(action: &Action, key: &str, known: Option<&Known>, name: Option<&
         Action::Read => ("GET", "?consistency=linearizable", None),
         Action::ReadStale => ("GET", "", None),
     };
-    let (fields, body) = body.map_or((String::new(), ""), |body| {
-        let fields = format!("content-type: text/plain\r\ncontent-length: {}\r\n", body.len());
-        (fields, body.as_str())
+    let (headers, body) = body.map_or((String::new(), ""), |body| {
+        let headers = format!("content-type: text/plain\r\ncontent-length: {}\r\n", body.len());
+        (headers, body.as_str())
     });
     format!(
-        "{method} /api/v1/config/{key}{query} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n{condition}{name}{fields}\r\n{body}"
+        "{method} /api/v1/config/{key}{query} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n{condition}{name}{headers}\r\n{body}"
     )
 }
 
 /// What is known of a write whose answer was `lost`, once it was sent `again` with the same idempotency key.
-pub fn repeated(lost: Answered, again: Answered) -> Answered {
-    match &again.0 {
+pub fn merge_retry_result(first: RequestResult, retry: RequestResult) -> RequestResult {
+    match &retry.0 {
         // The first answer; or a version was named that will never be live again, so that neither of them does anything.
-        Outcome::Written { .. } | Outcome::Mismatch => again,
+        Outcome::Written { .. } | Outcome::Mismatch => retry,
         // The node remembers the first one and takes this for another: the oracle sees that it was done.
-        Outcome::Refused(kind) if kind == "idempotency-key-reused" => again,
+        Outcome::Refused(kind) if kind == "idempotency-key-reused" => retry,
         // The first one may be on its way yet.
-        Outcome::Seen { .. } | Outcome::Absent | Outcome::Refused(_) | Outcome::Unknown(_) => lost,
+        Outcome::Seen { .. } | Outcome::Absent | Outcome::Refused(_) | Outcome::Unknown(_) => first,
     }
 }
 
-fn understand(action: &Action, status: u16, body: &[u8], index: Option<u64>) -> Answered {
+fn classify_response(action: &Action, status: u16, body: &[u8], index: Option<u64>) -> RequestResult {
     let body: Value = serde_json::from_slice(body).unwrap_or(Value::Null);
     let is_read = matches!(action, Action::Read | Action::ReadStale);
     let outcome = match (status, is_read, action) {
-        (200, true, _) => seen(&body, index),
+        (200, true, _) => parse_read(&body, index),
         (404, true, _) => index.map(|index| Outcome::Seen { live: None, index }),
-        (200, false, _) => written(&body),
+        (200, false, _) => parse_write(&body),
         (412, ..) | (404, _, Action::Put(_, Some(_)) | Action::Delete(Some(_))) => Some(Outcome::Mismatch),
         (404, _, Action::Delete(None)) => Some(Outcome::Absent),
         // The problems with these say that nothing was changed.
-        (408 | 409 | 429 | 503 | 507, ..) => Some(Outcome::Refused(kind_of(&body))),
+        (408 | 409 | 429 | 503 | 507, ..) => Some(Outcome::Refused(problem_type(&body))),
         _ => None,
     };
     let digest = body["digest"].as_str().map(str::to_owned);
@@ -109,13 +116,15 @@ fn understand(action: &Action, status: u16, body: &[u8], index: Option<u64>) -> 
         Outcome::Seen { live, .. } => live.as_ref().map(|live| live.version),
         Outcome::Mismatch | Outcome::Absent | Outcome::Refused(_) | Outcome::Unknown(_) => None,
     });
-    let known = known.zip(digest).map(|(version, digest)| Known { version, digest });
-    let outcome = outcome.unwrap_or_else(|| Outcome::Unknown(format!("{status} {}", kind_of(&body))));
+    let known = known
+        .zip(digest)
+        .map(|(version, digest)| KnownVersion { version, digest });
+    let outcome = outcome.unwrap_or_else(|| Outcome::Unknown(format!("{status} {}", problem_type(&body))));
     (outcome, known)
 }
 
-fn seen(body: &Value, index: Option<u64>) -> Option<Outcome> {
-    let live = Live {
+fn parse_read(body: &Value, index: Option<u64>) -> Option<Outcome> {
+    let live = LiveVersion {
         version: body["version"].as_u64()?,
         value: body["value"].as_str()?.to_owned(),
     };
@@ -123,7 +132,7 @@ fn seen(body: &Value, index: Option<u64>) -> Option<Outcome> {
     Some(Outcome::Seen { live, index: index? })
 }
 
-fn written(body: &Value) -> Option<Outcome> {
+fn parse_write(body: &Value) -> Option<Outcome> {
     Some(Outcome::Written {
         version: body["version"].as_u64()?,
         index: body["position"]["index"].as_u64()?,
@@ -131,7 +140,7 @@ fn written(body: &Value) -> Option<Outcome> {
 }
 
 /// `storage-full` of `https://confman.io/problems/storage-full`.
-fn kind_of(problem: &Value) -> String {
+fn problem_type(problem: &Value) -> String {
     let kind = problem["type"].as_str().unwrap_or_default();
     kind.rsplit('/').next().unwrap_or_default().to_owned()
 }
@@ -144,31 +153,31 @@ pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyho
         let (status, _) = connection.send(request.as_bytes()).await?;
         Ok(status)
     };
-    let answer = tokio::time::timeout(Duration::from_secs(20), exchange).await;
-    answer.with_context(|| format!("{path}: no answer in time"))?
+    let response = tokio::time::timeout(Duration::from_secs(20), exchange).await;
+    response.with_context(|| format!("{path}: no answer in time"))?
 }
 
 /// How many seconds the clock of the node at `address` is off.
-pub async fn clock_error(address: &str) -> anyhow::Result<i64> {
+pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
         connection
             .send(b"GET /health HTTP/1.1\r\nhost: confman\r\n\r\n")
             .await?;
         let date = connection.header("date").context("the answer has no date")?;
-        let shown = jiff::fmt::rfc2822::parse(date).context("the date is none")?;
-        Ok(shown.timestamp().as_second() - jiff::Timestamp::now().as_second())
+        let node_time = jiff::fmt::rfc2822::parse(date).context("the date is none")?;
+        Ok(node_time.timestamp().as_second() - jiff::Timestamp::now().as_second())
     };
-    let answer = tokio::time::timeout(Duration::from_secs(5), exchange).await;
-    answer.context("no answer in time")?
+    let response = tokio::time::timeout(Duration::from_secs(5), exchange).await;
+    response.context("no answer in time")?
 }
 
 /// Opens the stream `path` of the node at `address`: lines follow until the connection ends.
-pub async fn stream(address: &str, api_key: &str, path: &str, fields: &str) -> anyhow::Result<Connection> {
+pub async fn open_stream(address: &str, api_key: &str, path: &str, headers: &str) -> anyhow::Result<Connection> {
     let mut connection = Connection::open(address).await?;
     // Of HTTP/1.0, so that the lines come as they are and not in chunks.
-    let request = format!("GET {path} HTTP/1.0\r\nhost: confman\r\nx-api-key: {api_key}\r\n{fields}\r\n");
-    let status = connection.ask(request.as_bytes()).await?;
+    let request = format!("GET {path} HTTP/1.0\r\nhost: confman\r\nx-api-key: {api_key}\r\n{headers}\r\n");
+    let status = connection.send_for_status(request.as_bytes()).await?;
     anyhow::ensure!(status == 200, "{path}: status {status}");
     Ok(connection)
 }
@@ -178,17 +187,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_repeat_tells_of_the_first_call_only_what_cannot_change_any_more() {
+    fn retry_resolves_first_attempt_only_when_definitive() {
         let lost = || (Outcome::Unknown("no answer in time".to_owned()), None);
-        let after = |again: Outcome| repeated(lost(), (again, None)).0;
+        let after = |retry: Outcome| merge_retry_result(lost(), (retry, None)).0;
         let written = Outcome::Written { version: 1, index: 7 };
-        let taken_for_another = Outcome::Refused("idempotency-key-reused".to_owned());
-        for certain in [written, Outcome::Mismatch, taken_for_another] {
-            assert_eq!(after(certain.clone()), certain);
+        let key_reused = Outcome::Refused("idempotency-key-reused".to_owned());
+        for definitive in [written, Outcome::Mismatch, key_reused] {
+            assert_eq!(after(definitive.clone()), definitive);
         }
-        let refused = Outcome::Refused("no-leader".to_owned());
-        for open in [Outcome::Absent, refused, Outcome::Unknown("504".to_owned())] {
-            assert_eq!(after(open), lost().0);
+        let rejected = Outcome::Refused("no-leader".to_owned());
+        for inconclusive in [Outcome::Absent, rejected, Outcome::Unknown("504".to_owned())] {
+            assert_eq!(after(inconclusive), lost().0);
         }
     }
 }

@@ -4,43 +4,44 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::fault::Kind;
+use super::fault::FaultKind;
 use super::history::{Action, Operation, Outcome};
+pub use crate::compat::chaos_availability::*;
 
 /// A kind of fault, and from when to when it was done; until the cluster could write again, where it waited for that.
-pub type Span = (Kind, Duration, Duration);
+pub type FaultSpan = (FaultKind, Duration, Duration);
 
 /// For each kind of fault the longest time without an acknowledged write (median, 99th of a hundred, most), and the reads
 /// that failed.
-pub fn render(operations: &[Operation], spans: &[Span]) -> String {
+pub fn render(operations: &[Operation], spans: &[FaultSpan]) -> String {
     let mut acknowledged: Vec<_> = operations
         .iter()
         .filter(|operation| matches!(operation.outcome, Outcome::Written { .. }))
         .map(|operation| operation.completed)
         .collect();
     acknowledged.sort();
-    let mut kinds: BTreeMap<Kind, (Vec<Duration>, usize)> = BTreeMap::new();
+    let mut kinds: BTreeMap<FaultKind, (Vec<Duration>, usize)> = BTreeMap::new();
     for (kind, from, to) in spans {
         let (gaps, failed) = kinds.entry(*kind).or_default();
-        gaps.extend(gap(&acknowledged, *from, *to));
+        gaps.extend(longest_gap(&acknowledged, *from, *to));
         *failed += failed_reads(operations, (*from, *to));
     }
     let mut text = String::from("longest time without a write, in ms: median, 99 %, most; reads that failed\n");
     for (kind, (mut gaps, failed)) in kinds {
         gaps.sort();
-        let at = |percent: usize| {
+        let percentile = |percent: usize| {
             let rank = (gaps.len() * percent).div_ceil(100).max(1) - 1;
             gaps.get(rank).map_or(0, Duration::as_millis)
         };
-        let (median, most_of, most) = (at(50), at(99), at(100));
+        let (median, p99, max) = (percentile(50), percentile(99), percentile(100));
         let name = format!("{kind:?}");
-        let _ = writeln!(text, "  {name:<18} {median:>6} {most_of:>6} {most:>6}; {failed}");
+        let _ = writeln!(text, "  {name:<18} {median:>6} {p99:>6} {max:>6}; {failed}");
     }
     text
 }
 
 /// The longest pause between two acknowledgements that is, in part, in this span of time.
-fn gap(acknowledged: &[Duration], from: Duration, to: Duration) -> Option<Duration> {
+fn longest_gap(acknowledged: &[Duration], from: Duration, to: Duration) -> Option<Duration> {
     let pairs = acknowledged
         .windows(2)
         .filter_map(|pair| Some((*pair.first()?, *pair.last()?)));
@@ -53,7 +54,7 @@ fn failed_reads(operations: &[Operation], span: (Duration, Duration)) -> usize {
     let has_failed = |operation: &&Operation| {
         operation.action == Action::Read
             && matches!(operation.outcome, Outcome::Refused(_) | Outcome::Unknown(_))
-            && operation.touches(span)
+            && operation.overlaps(span)
     };
     operations.iter().filter(has_failed).count()
 }
@@ -63,10 +64,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gap_is_the_longest_pause_that_reaches_into_a_fault() {
+    fn longest_gap_includes_intervals_overlapping_fault() {
         let times = [100, 110, 950, 960, 9_000].map(Duration::from_millis);
         let between = |from, to| {
-            let gap = gap(&times, Duration::from_millis(from), Duration::from_millis(to));
+            let gap = longest_gap(&times, Duration::from_millis(from), Duration::from_millis(to));
             gap.map(|gap| gap.as_millis())
         };
         assert_eq!(between(105, 940), Some(840));

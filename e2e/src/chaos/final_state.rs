@@ -6,12 +6,12 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::call;
-use super::oracle::{Broken, Change, Record, Violation};
+use super::oracle::{FinalState, StoredVersion, Violation, ViolationKind};
+use super::requests;
 use crate::harness::http;
 
 /// A clock that is off by less may lead.
-const LARGEST_ERROR: Duration = Duration::from_mins(2);
+const MAX_CLOCK_SKEW: Duration = Duration::from_mins(2);
 
 /// Log index and digest of each version of each key.
 type Digests = BTreeMap<(String, u64), (u64, Option<String>)>;
@@ -21,26 +21,26 @@ pub async fn read(
     address: &str,
     api_key: &str,
     published: &BTreeSet<String>,
-) -> anyhow::Result<(Record, Vec<Violation>)> {
-    let lines = export(address, api_key).await?;
-    let (audited, mut violations) = audited(&lines)?;
+) -> anyhow::Result<(FinalState, Vec<Violation>)> {
+    let lines = fetch_audit_export(address, api_key).await?;
+    let (audited, mut violations) = verify_audit_export(&lines)?;
     violations.extend(check_published(&lines, published)?);
     let mut keys: Vec<_> = audited.keys().map(|(key, _)| key.clone()).collect();
     keys.dedup();
-    let (mut record, mut kept) = (Record::new(), Digests::new());
+    let (mut final_state, mut stored) = (FinalState::new(), Digests::new());
     for key in keys {
-        let (changes, digests) = history(address, api_key, &key).await?;
-        kept.extend(digests);
-        record.insert(key, changes);
+        let (changes, digests) = fetch_history(address, api_key, &key).await?;
+        stored.extend(digests);
+        final_state.insert(key, changes);
     }
-    violations.extend(compare(&audited, &kept));
-    Ok((record, violations))
+    violations.extend(compare(&audited, &stored));
+    Ok((final_state, violations))
 }
 
 /// The lines of the audit export.
-async fn export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
+async fn fetch_audit_export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
     let path = "/api/v1/audit?consistency=linearizable";
-    let mut stream = call::stream(address, api_key, path, "accept: application/x-ndjson\r\n").await?;
+    let mut stream = requests::open_stream(address, api_key, path, "accept: application/x-ndjson\r\n").await?;
     let mut lines = Vec::new();
     while let Some(line) = stream.body_line().await? {
         lines.push(line);
@@ -49,25 +49,25 @@ async fn export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
 }
 
 /// What the audit trail says of values, and what is wrong with it.
-fn audited(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
+fn verify_audit_export(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
     let report = confman_audit_verifier::verify(lines.concat().as_bytes(), None).context("verify the export")?;
-    let wrong = report
+    let problems = report
         .objections
         .iter()
         .map(|objection| format!("line {}: {}", objection.line, objection.what));
-    let cut_off = (!report.has_end).then(|| "the export has no end".to_owned());
-    let wrong = wrong
-        .chain(cut_off)
-        .map(|what| Violation::new(Broken::AuditBroken, what));
-    let mut violations: Vec<_> = wrong.collect();
+    let truncated = (!report.has_end).then(|| "the export has no end".to_owned());
+    let problems = problems
+        .chain(truncated)
+        .map(|message| Violation::new(ViolationKind::AuditBroken, message));
+    let mut violations: Vec<_> = problems.collect();
     let mut found = Digests::new();
-    let latest = jiff::Timestamp::now() + LARGEST_ERROR;
+    let latest = jiff::Timestamp::now() + MAX_CLOCK_SKEW;
     for line in lines {
         let event: Value = serde_json::from_str(line).context("an event is JSON")?;
         let time: Option<jiff::Timestamp> = event["time"].as_str().and_then(|time| time.parse().ok());
         if time.is_some_and(|time| time > latest) {
             let evidence = format!("an event is of {}, which is yet to come", event["time"]);
-            violations.push(Violation::new(Broken::TimeRanAhead, evidence));
+            violations.push(Violation::new(ViolationKind::TimeRanAhead, evidence));
         }
         if event["resource"]["namespace"] != "/" {
             continue;
@@ -82,7 +82,7 @@ fn audited(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
         let digest = event["change"]["newDigest"].as_str().map(str::to_owned);
         if found.insert((key.to_owned(), version), (index, digest)).is_some() {
             let evidence = format!("version {version} of {key} was made twice");
-            violations.push(Violation::new(Broken::AuditBroken, evidence));
+            violations.push(Violation::new(ViolationKind::AuditBroken, evidence));
         }
     }
     Ok((found, violations))
@@ -107,28 +107,30 @@ fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Re
     let lost = published.iter().filter(|id| !effects.contains_key(*id));
     let lost = lost.map(|id| {
         let evidence = format!("{id} was said to be published, and is not");
-        Violation::new(Broken::LostWrite, evidence)
+        Violation::new(ViolationKind::LostWrite, evidence)
     });
     let repeated = effects.iter().filter(|(_, count)| **count > 1);
     let repeated = repeated.map(|(id, count)| {
         let evidence = format!("{id} was published {count} times");
-        Violation::new(Broken::DuplicatedVersion, evidence)
+        Violation::new(ViolationKind::DuplicatedVersion, evidence)
     });
     Ok(lost.chain(repeated).collect())
 }
 
 /// Every version that is there has one event that tells of it, and the other way round.
-fn compare(audited: &Digests, kept: &Digests) -> Vec<Violation> {
+fn compare(audited: &Digests, stored: &Digests) -> Vec<Violation> {
     let all = audited
         .keys()
-        .chain(kept.keys().filter(|at| !audited.contains_key(*at)));
-    let differ = all.filter(|at| audited.get(*at) != kept.get(*at));
-    let tell = |at: &(String, u64)| format!("{at:?}: audited {:?}, there is {:?}", audited.get(at), kept.get(at));
-    differ.map(|at| Violation::new(Broken::AuditBroken, tell(at))).collect()
+        .chain(stored.keys().filter(|at| !audited.contains_key(*at)));
+    let mismatches = all.filter(|at| audited.get(*at) != stored.get(*at));
+    let describe = |at: &(String, u64)| format!("{at:?}: audited {:?}, there is {:?}", audited.get(at), stored.get(at));
+    mismatches
+        .map(|at| Violation::new(ViolationKind::AuditBroken, describe(at)))
+        .collect()
 }
 
 /// The versions of one key, oldest first.
-async fn history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec<Change>, Digests)> {
+async fn fetch_history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec<StoredVersion>, Digests)> {
     let (mut changes, mut digests, mut cursor) = (Vec::new(), Digests::new(), String::new());
     loop {
         let path = format!("/api/v1/history/{key}?values=true&limit=1000&consistency=linearizable{cursor}");
@@ -137,7 +139,7 @@ async fn history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec
             let number = |value: &Value| value.as_u64().with_context(|| format!("{key}: {item}"));
             let (version, index) = (number(&item["version"])?, number(&item["position"]["index"])?);
             let value = item["value"].as_str().map(str::to_owned);
-            changes.push(Change { version, index, value });
+            changes.push(StoredVersion { version, index, value });
             let digest = item["digest"].as_str().map(str::to_owned);
             digests.insert((key.to_owned(), version), (index, digest));
         }
@@ -157,17 +159,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_that_was_lost_or_published_twice_is_caught() -> anyhow::Result<()> {
+    fn lost_or_twice_published_request_is_detected() -> anyhow::Result<()> {
         let line = |id: &str| json!({"action": "config.published", "workflow": {"requestId": id}}).to_string();
-        let told = BTreeSet::from(["a".to_owned()]);
-        assert_eq!(check_published(&[line("a"), line("b")], &told)?, []);
-        assert_eq!(check_published(&[line("b")], &told)?.len(), 1);
-        assert_eq!(check_published(&[line("a"), line("a")], &told)?.len(), 1);
+        let published = BTreeSet::from(["a".to_owned()]);
+        assert_eq!(check_published(&[line("a"), line("b")], &published)?, []);
+        assert_eq!(check_published(&[line("b")], &published)?.len(), 1);
+        assert_eq!(check_published(&[line("a"), line("a")], &published)?.len(), 1);
         Ok(())
     }
 
     #[test]
-    fn a_version_that_only_one_of_audit_and_state_has_is_caught() {
+    fn mismatch_between_audit_and_state_is_detected() {
         let version = |number, digest: &str| (("key".to_owned(), number), (number, Some(digest.to_owned())));
         let whole = Digests::from([version(1, "a"), version(2, "b")]);
         assert_eq!(compare(&whole, &whole), []);

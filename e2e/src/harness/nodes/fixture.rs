@@ -16,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 use crate::harness::certificates::Authority;
 
 /// Folder with the issuer of service accounts, where a test makes one.
-pub(super) const SERVICE_ACCOUNTS: &str = "service-accounts";
+pub(super) const SERVICE_ACCOUNTS_DIR: &str = "service-accounts";
 /// Keys of watchers: a node bounds how much one principal watches.
 const WATCH_KEYS: usize = 16;
 
@@ -30,8 +30,8 @@ pub(crate) struct Addresses {
 }
 
 /// What the nodes of one cluster share, as files in one folder.
-pub(crate) struct Foundation {
-    folder: PathBuf,
+pub(crate) struct ClusterFixture {
+    dir: PathBuf,
     cluster_id: String,
     token: String,
     authority: Authority,
@@ -41,19 +41,19 @@ pub(crate) struct Foundation {
     pub(crate) watch_keys: Vec<String>,
 }
 
-impl Foundation {
+impl ClusterFixture {
     /// A new cluster whose files go to `folder`.
-    pub(crate) fn lay(folder: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn create(dir: &Path) -> anyhow::Result<Self> {
         let cluster_id = uuid::Uuid::new_v4().to_string();
         let token = uuid::Uuid::new_v4().to_string();
-        let keys = folder.join("keys");
+        let keys = dir.join("keys");
         std::fs::create_dir_all(&keys).context("create the folder of API keys")?;
-        let watch_keys = (0..WATCH_KEYS).map(|number| make_key(&keys, &watch_key(number)));
-        std::fs::write(folder.join("token"), &token).context("write the token")?;
+        let watch_keys = (0..WATCH_KEYS).map(|number| create_api_key(&keys, &watch_key_name(number)));
+        std::fs::write(dir.join("token"), &token).context("write the token")?;
         Ok(Self {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             authority: Authority::new(&cluster_id)?,
-            api_key: make_key(&keys, "bench")?,
+            api_key: create_api_key(&keys, "bench")?,
             watch_keys: watch_keys.collect::<anyhow::Result<_>>()?,
             cluster_id,
             token,
@@ -64,14 +64,14 @@ impl Foundation {
     /// `host`, is made in `tls` unless it is there.
     pub(crate) fn node_command(
         &self,
-        program: &Path,
+        binary: &Path,
         (data, tls): (&Path, &Path),
         (address, host): (&Addresses, &str),
     ) -> anyhow::Result<Command> {
         if !tls.exists() {
             self.authority.write_node_folder(tls, host)?;
         }
-        let mut command = Command::new(program);
+        let mut command = Command::new(binary);
         command
             .arg("run")
             .arg("--data-dir")
@@ -82,17 +82,20 @@ impl Foundation {
             .arg("--tls-dir")
             .arg(tls)
             .arg("--api-keys-dir")
-            .arg(self.folder.join("keys"))
+            .arg(self.dir.join("keys"))
             .arg("--bootstrap-token-file")
-            .arg(self.folder.join("token"))
-            .env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", self.folder.join(SERVICE_ACCOUNTS))
+            .arg(self.dir.join("token"))
+            .env(
+                "CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR",
+                self.dir.join(SERVICE_ACCOUNTS_DIR),
+            )
             // As the images have it: e2e/kube/local/image.go says why.
             .env("MIMALLOC_PURGE_DELAY", "1000");
         Ok(command)
     }
 
     /// A courier for the nodes at `addresses` that waits `timeout` for an answer.
-    pub(crate) fn courier(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
+    pub(crate) fn operator_client(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
         let leaf = self.authority.leaf("courier", "localhost")?;
         let options = OperatorClientOptions {
             endpoints: addresses
@@ -108,7 +111,11 @@ impl Foundation {
     }
 
     /// Direct writes are allowed on `/` and the API keys are its admins, so that the load needs no approvals.
-    pub(crate) fn initialise(&self, addresses: &[Addresses], identity: &Identity) -> anyhow::Result<InitialiseRequest> {
+    pub(crate) fn bootstrap_request(
+        &self,
+        addresses: &[Addresses],
+        identity: &Identity,
+    ) -> anyhow::Result<InitialiseRequest> {
         let seed: [u8; 32] = Sha256::digest(uuid::Uuid::new_v4().as_bytes()).into();
         let public_key = SigningKey::from_bytes(&seed).verifying_key();
         let not_after = jiff::Timestamp::now() + Duration::from_hours(80 * 24);
@@ -116,7 +123,7 @@ impl Foundation {
         let mut admins = ["user:bench", "user:bench/author", "user:bench/reviewer", "key:bench"]
             .map(str::to_owned)
             .to_vec();
-        admins.extend((0..WATCH_KEYS).map(|number| format!("key:{}", watch_key(number))));
+        admins.extend((0..WATCH_KEYS).map(|number| format!("key:{}", watch_key_name(number))));
         let body = json!({
             "token": self.token,
             "clusterId": self.cluster_id,
@@ -136,15 +143,15 @@ impl Foundation {
     }
 }
 
-fn watch_key(number: usize) -> String {
+fn watch_key_name(number: usize) -> String {
     format!("watch-{number}")
 }
 
 /// Makes a key and lets the nodes know it by its digest.
-fn make_key(folder: &Path, name: &str) -> anyhow::Result<String> {
+fn create_api_key(dir: &Path, name: &str) -> anyhow::Result<String> {
     let random = || uuid::Uuid::new_v4().simple();
     let key = format!("confman_bench_{}{}", random(), random());
     let digest = format!("sha256:{}", hex::encode(Sha256::digest(&key)));
-    std::fs::write(folder.join(name), digest).with_context(|| format!("write the key {name}"))?;
+    std::fs::write(dir.join(name), digest).with_context(|| format!("write the key {name}"))?;
     Ok(key)
 }

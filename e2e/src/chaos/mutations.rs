@@ -1,0 +1,99 @@
+//! Mistakes that are planted in the nodes, one after the other: that runs find nothing is worth something only if they would
+//! find these.
+
+use std::path::Path;
+
+use anyhow::Context as _;
+use tokio::process::Command;
+
+use super::fault::FaultKind;
+use super::oracle::ViolationKind;
+use super::run::{Plan, run};
+pub use crate::compat::chaos_mutations::*;
+
+/// A patch of `e2e/mutations`, and the violation that it causes.
+struct Mutation {
+    name: &'static str,
+    /// Faults that bring it out.
+    kinds: &'static [FaultKind],
+    symptom: Symptom,
+}
+
+enum Symptom {
+    /// One of these promises is broken.
+    Violates(&'static [ViolationKind]),
+    /// A node refuses to run with these words.
+    StartupError(&'static str),
+}
+
+const MUTATIONS: [Mutation; 5] = [
+    Mutation {
+        name: "acknowledged-before-sync",
+        kinds: &[FaultKind::PowerCutOfAll],
+        symptom: Symptom::StartupError("part of the Raft log is missing"),
+    },
+    Mutation {
+        name: "applied-outside-the-batch",
+        kinds: &[FaultKind::KillAll],
+        symptom: Symptom::Violates(&[ViolationKind::RestartChangedState]),
+    },
+    Mutation {
+        name: "leader-reads-alone",
+        kinds: &[FaultKind::CutLeaderOff, FaultKind::PauseLeader],
+        symptom: Symptom::Violates(&[ViolationKind::StaleRead]),
+    },
+    Mutation {
+        name: "unknown-called-refused",
+        kinds: &[FaultKind::KillLeader, FaultKind::ResetLeader],
+        symptom: Symptom::Violates(&[ViolationKind::RefusedWriteHappened]),
+    },
+    Mutation {
+        name: "watch-skips-changes",
+        kinds: &[FaultKind::KillFollower],
+        symptom: Symptom::Violates(&[ViolationKind::WatchBroken]),
+    },
+];
+
+/// Runs `e2e/scripts/mutations` for the mutations that chaos must catch. It builds its own binaries, so the path is ignored.
+///
+/// # Errors
+/// If a mutation is not caught.
+pub async fn run_all_mutations(_: &Path, seed: u64) -> anyhow::Result<()> {
+    let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/mutations"));
+    script.arg("run").args(MUTATIONS.map(|mutation| mutation.name));
+    let status = script.env("SEED", seed.to_string()).status().await;
+    anyhow::ensure!(
+        status.context("run the mutations")?.success(),
+        "a mutation was not caught"
+    );
+    Ok(())
+}
+
+/// Runs `plan` with the faults that expose the mutation `name`, which the nodes must have been built with.
+///
+/// # Errors
+/// If it is not noticed, with what was found instead.
+pub async fn expect_mutation_caught(name: &str, plan: Plan, dir: &Path) -> anyhow::Result<()> {
+    let mutation = MUTATIONS.iter().find(|mutation| mutation.name == name);
+    let mutation = mutation.with_context(|| format!("there is no mistake {name}"))?;
+    let plan = Plan {
+        kinds: mutation.kinds.to_vec(),
+        mistake: Some(mutation.name),
+        ..plan
+    };
+    let result = run(&plan, dir).await;
+    let found = match &result {
+        Ok(report) => format!("{:?}", report.violation_kinds()),
+        Err(error) => format!("{error:#}"),
+    };
+    let is_caught = match (&result, &mutation.symptom) {
+        (Ok(report), Symptom::Violates(expected)) => expected
+            .iter()
+            .any(|expected| report.violation_kinds().contains(expected)),
+        (Err(_), Symptom::StartupError(message)) => found.contains(message),
+        (Ok(_), Symptom::StartupError(_)) | (Err(_), Symptom::Violates(_)) => false,
+    };
+    anyhow::ensure!(is_caught, "{name} was not noticed: {found}");
+    (plan.say)(&format!("{name} was noticed: {found}"));
+    Ok(())
+}
