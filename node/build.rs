@@ -1,10 +1,10 @@
-//! Generates the peers' messages and gRPC services from `store/proto/peer.proto`, without `protoc`.
+//! Generates the peer protocol's messages and gRPC services from `store/proto/peer.proto`, without `protoc`.
 
 use std::error::Error;
 
 use tonic_build::manual::{Builder, Method, Service};
 
-/// Fields that share the buffer they are decoded from.
+/// Fields generated as `Bytes`, so that decoding them does not copy.
 const ZERO_COPY_FIELDS: [&str; 4] = [
     "Frame.body",
     "HelloRequest.token_sha256",
@@ -16,14 +16,14 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=store/proto/peer.proto");
     prost_build::Config::new()
         .bytes(ZERO_COPY_FIELDS)
-        // It carries credentials, which its own `Debug` leaves out.
+        // `ForwardItem` carries credentials, so it has a custom `Debug` that omits them.
         .skip_debug(["ForwardItem"])
         .service_generator(Box::new(GrpcServiceGenerator))
         .compile_fds(protox::compile(["peer.proto"], ["store/proto"])?)?;
     Ok(())
 }
 
-/// Writes the client and the server of each service to a file of their own.
+/// Generates each service's tonic client and server in a separate file.
 struct GrpcServiceGenerator;
 
 impl prost_build::ServiceGenerator for GrpcServiceGenerator {

@@ -1,5 +1,5 @@
-//! Affinity of a cluster's pods, as in a pod. Written out, so that the API server refuses what is wrong, and stores nothing that nobody
-//! can read.
+//! Scheduling affinity of a cluster's pods, mirroring the fields of a pod. The schema is spelled out so that the API
+//! server rejects invalid input instead of storing an object that cannot be deserialized.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Near what pods run, and far from what.
+/// Node affinity, pod affinity and pod anti-affinity, as in a pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Affinity {
@@ -25,7 +25,7 @@ pub struct Affinity {
     pub pod_anti_affinity: Option<PodAffinity>,
 }
 
-/// Kubernetes nodes that pods need or prefer.
+/// Kubernetes nodes that the pods require or prefer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeAffinity {
@@ -39,7 +39,7 @@ pub struct NodeAffinity {
     pub preferred_during_scheduling_ignored_during_execution: Vec<PreferredNode>,
 }
 
-/// Kubernetes nodes that match at least one term.
+/// Selects the Kubernetes nodes that match at least one term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeSelector {
@@ -91,7 +91,7 @@ pub struct PreferredNode {
     pub preference: NodeTerm,
 }
 
-/// Pods whose neighbourhood pods need or prefer, or avoid.
+/// Rules that schedule the pods near to (affinity) or away from (anti-affinity) other pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PodAffinity {
@@ -120,7 +120,7 @@ pub struct PodTerm {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 63)))]
     pub namespaces: Vec<String>,
-    /// Selects those namespaces by label. An empty selector matches all.
+    /// Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub namespace_selector: Option<LabelSelector>,
@@ -138,7 +138,7 @@ pub struct PreferredPods {
     pub pod_affinity_term: PodTerm,
 }
 
-/// Objects that have all these labels; an empty one selects all.
+/// Selects objects by label. An empty selector matches all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]

@@ -1,4 +1,4 @@
-//! Backups of a cluster, and what a cluster is restored from.
+//! Settings for scheduled backups, and for restoring a new cluster from a backup.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::tls::SecretRef;
 
-/// Backups that the leader takes by itself, see `docs/operations/backup-and-recovery.md`.
+/// Scheduled backups, taken by the leader; see `docs/operations/backup-and-recovery.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
@@ -23,7 +23,7 @@ pub struct Backup {
     pub keep: i32,
 }
 
-/// What a new cluster begins with instead of nothing.
+/// The backup from which a new cluster is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoreFrom {
@@ -46,7 +46,7 @@ pub struct RestoreFrom {
     pub at_index: Option<i64>,
 }
 
-/// A bucket, or a volume that every node can mount.
+/// A backup location: an object storage bucket, or a volume that every node can mount.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -73,10 +73,12 @@ pub struct BackupPlace {
     pub claim_name: Option<String>,
 }
 
+/// Default of `intervalSeconds`.
 fn a_day() -> i64 {
     24 * 60 * 60
 }
 
+/// Default of `keep`.
 fn seven() -> i32 {
     7
 }

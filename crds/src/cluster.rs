@@ -1,4 +1,4 @@
-//! `ConfmanCluster`: a `StatefulSet` of nodes that replicate with Raft.
+//! The `ConfmanCluster` CRD: a `StatefulSet` of nodes that replicate configuration with Raft.
 
 use std::collections::BTreeMap;
 
@@ -186,17 +186,18 @@ pub struct ConfmanClusterSpec {
     pub adopt_cluster_id: Option<String>,
 }
 
+/// Default of `replicas`.
 fn three() -> i32 {
     3
 }
 
-/// The field of the spec cannot be changed from bootstrap on.
+/// A CEL rule that makes `spec.<field>` immutable once the cluster is bootstrapped.
 fn immutable_after_bootstrap(field: &str) -> Rule {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
     after_bootstrap(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
 }
 
-/// Until a cluster is bootstrapped, every mistake in its spec can be corrected.
+/// A CEL rule that enforces `rule` only after bootstrap, so that any mistake in the spec can be corrected until then.
 fn after_bootstrap(rule: &str) -> Rule {
     Rule::new(format!(
         "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || {rule}"
@@ -217,7 +218,7 @@ pub struct Defaults {
     pub history_retention: Option<HistoryRetention>,
 }
 
-/// The volume of a node.
+/// The persistent volume of each node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
@@ -241,11 +242,12 @@ impl Default for Storage {
     }
 }
 
+/// Default of `storage.size`.
 fn ten_gibibytes() -> String {
     "10Gi".to_owned()
 }
 
-/// Requests and limits of a container.
+/// Resource requests and limits of a container.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Resources {
@@ -274,16 +276,16 @@ pub struct Auth {
     pub service_account_key_discovery: Option<KeyDiscovery>,
 }
 
-/// Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
-/// `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
-/// certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
+/// Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered. `Auto`:
+/// only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted certificate; anyone
+/// who controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum KeyDiscovery {
     /// Only the issuers that EKS, GKE and AKS host.
     Auto,
-    /// Any issuer with a publicly trusted certificate. Whoever controls its URL can sign tokens.
+    /// Any issuer with a publicly trusted certificate. Anyone who controls its URL can sign tokens.
     Always,
-    /// No issuer.
+    /// Discovery is disabled.
     Never,
 }
 
@@ -334,7 +336,7 @@ pub struct ConfmanClusterStatus {
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes refused, with the reason.
+    /// Reviews that the nodes rejected, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -342,8 +344,8 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-    /// predecessor.
+    /// Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+    /// references this digest as its predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
@@ -355,7 +357,7 @@ pub struct ConfmanClusterStatus {
 pub struct Member {
     /// Pod name.
     pub name: String,
-    /// Random node ID stored on its volume, in decimal.
+    /// Random node ID, stored on the node's volume, in decimal.
     pub id: String,
     /// `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.
     pub role: String,

@@ -1,4 +1,4 @@
-//! `ConfigSet`: the desired values of some keys. Each edit becomes one `PublishRequest`.
+//! The `ConfigSet` CRD: the desired values of a set of keys. Each edit becomes one `PublishRequest`.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::validation::byte_limit;
 
-/// The desired values.
+/// The desired values of a set of keys in one config namespace.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
@@ -45,7 +45,8 @@ pub struct ConfigSetSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::any_object")]
     pub values: BTreeMap<String, serde_json::Value>,
-    /// Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.
+    /// Map of key to JSON text. Use it for content that Kubernetes would alter in `values`: `null` and very large
+    /// numbers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub json_values: BTreeMap<String, String>,
     /// Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
@@ -54,7 +55,7 @@ pub struct ConfigSetSpec {
     /// Map of key to bytes in base64.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub binary_values: BTreeMap<String, String>,
-    /// Reason for the last edit: at most 2048 bytes. Changing only this creates no request.
+    /// Reason for the last edit: at most 2048 bytes. Changing only this field creates no request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub reason: Option<String>,
@@ -84,33 +85,33 @@ pub struct ConfigSetSpec {
     pub edit: Option<ConfigSetEdit>,
 }
 
-/// What the request for an edit has besides the values.
+/// Metadata of one edit of a `ConfigSet`, which the edit's `PublishRequest` carries along with the values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigSetEdit {
-    /// Who made the edit.
+    /// The user who made the edit, as the API server authenticated them.
     pub requested_by: RequestedBy,
-    /// `spec.reason` at that time.
+    /// `spec.reason` at the time of the edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// `spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.
+    /// `spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contributors: Vec<String>,
     /// The keys that `prune` deletes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletes: Vec<String>,
-    /// `spec.undoWindow` at that time.
+    /// `spec.undoWindow` at the time of the edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo_window: Option<String>,
-    /// `spec.autoUndo` at that time.
+    /// `spec.autoUndo` at the time of the edit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
-    /// `spec.publishAt` at that time, unless it had passed.
+    /// `spec.publishAt` at the time of the edit, unless it was already in the past.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub publish_at: Option<String>,
 }
 
-/// How the live values compare with the spec.
+/// The observed state of a `ConfigSet`: how the live values compare with its spec.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigSetStatus {
@@ -124,10 +125,10 @@ pub struct ConfigSetStatus {
     /// Name of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// Last known state of that request.
+    /// Last known state of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_state: Option<String>,
-    /// `spec.edit.requestedBy.nonce` of the last edit that was published, or found live.
+    /// `spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_edit: Option<String>,
     /// The live keys that this object has published. Only these are pruned.
@@ -136,8 +137,7 @@ pub struct ConfigSetStatus {
     /// The keys whose live value was changed outside this `ConfigSet`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drifted_keys: Vec<String>,
-    /// How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-    /// it up.
+    /// Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delivery: Vec<Delivery>,
     /// `status.effective` of the request for the last edit: the keys whose old or new value is inherited.

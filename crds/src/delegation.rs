@@ -1,4 +1,4 @@
-//! Which other Kubernetes namespaces may declare config namespaces of a cluster.
+//! Delegations, which let other Kubernetes namespaces declare config namespaces in a cluster.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Delegation {
-    /// The Kubernetes namespace.
+    /// The Kubernetes namespace whose `ConfigNamespace` objects may manage `paths`.
     #[garde(length(chars, min = 1, max = 63))]
     pub kubernetes_namespace: String,
     /// Paths of config namespaces, such as `/teams/payments`, each with its descendants: 1 to 64.

@@ -1,4 +1,4 @@
-//! What can authenticate people and workloads of a cluster from bootstrap on.
+//! A cluster's authentication settings: OIDC issuers, client certificates, and the rules for who counts as a person.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What can authenticate people and workloads, see `docs/security/authentication.md`.
+/// Authentication of people and workloads; see `docs/security/authentication.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
@@ -14,8 +14,9 @@ pub struct Identity {
     /// See [`IdentityPreset`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<IdentityPreset>,
-    /// ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text. That name
-    /// is the person, across roles. Sessions of other roles are machines. The `EKS` preset adds the roles of IAM Identity Center.
+    /// ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
+    /// The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
+    /// adds the roles of IAM Identity Center.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub aws_roles: Vec<String>,
@@ -69,7 +70,7 @@ pub enum IdentityPreset {
     OpenShift,
 }
 
-/// Patterns of users who are people, as subjects in which `*` stands for any text, such as `user:corp/*`.
+/// Subject patterns that decide which users count as people, such as `user:corp/*`; `*` matches any text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Humans {
@@ -91,7 +92,7 @@ pub struct Humans {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Issuer {
-    /// Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
+    /// Realm of the issuer's users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
     #[garde(length(chars, min = 1, max = 63))]
     pub realm: String,
     /// Issuer URL (https). It must equal the tokens' `iss` claim exactly.
@@ -115,11 +116,11 @@ pub struct Issuer {
     /// See [`IssuerSubjects`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subjects: Option<IssuerSubjects>,
-    /// URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.
+    /// URL of the issuer's signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 512))]
     pub jwks_url: Option<String>,
-    /// Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
+    /// The issuer's signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub jwks: Option<String>,
@@ -149,20 +150,20 @@ pub struct ConsoleClient {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub scopes: Vec<String>,
-    /// Other https origins that the login calls, such as a token endpoint on another host.
+    /// Other https origins that the browser must reach during login, such as a token endpoint on another host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub origins: Vec<String>,
 }
 
-/// What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+/// What the issuer's tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
 /// submit but never approve. Default: `people`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerSubjects {
-    /// People.
+    /// Human users, who can approve.
     People,
-    /// Service accounts of Kubernetes.
+    /// Kubernetes service accounts.
     ServiceAccounts,
     /// Machines, such as CI jobs: they can submit but never approve.
     Machines,

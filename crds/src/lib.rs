@@ -1,6 +1,11 @@
-//! The Kubernetes types of Confman, `confman.io/v1alpha1`: fields, limits and rules, without logic.
+//! The custom resources of Confman (`confman.io/v1alpha1`): their fields, limits and validation rules, without
+//! controller logic.
 //!
-//! The templates of `charts/confman-crds` are made from them: [`manifest::all`].
+//! The five kinds are [`ConfmanCluster`], [`ConfigNamespace`], [`PublishRequest`], [`ConfigSet`] and [`ConfmanLogin`].
+//! [`manifest::all`] generates the templates of `charts/confman-crds` from these types, and their doc comments become
+//! the descriptions that `kubectl explain` shows.
+
+#![warn(missing_docs)]
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -70,35 +75,36 @@ pub use workflow::{
 /// Annotation of a `ConfigNamespace`: the stamp on its governance fields, as JSON. Written by admission only.
 pub const GOVERNANCE_STAMP: &str = "confman.io/governance-stamp";
 
-/// Label of a `PublishRequest`: UID of the `ConfigSet` that it is for.
+/// Label of a `PublishRequest`: UID of the `ConfigSet` whose edit it publishes.
 pub const CONFIG_SET_LABEL: &str = "confman.io/config-set-uid";
 
-/// Annotation of a `ConfigSet`: a new value submits the spec again.
+/// Annotation of a `ConfigSet`: changing its value resubmits the spec.
 pub const RESUBMIT: &str = "confman.io/resubmit";
 
-/// Label of every `ConfigMap` that is a projection.
+/// Label that marks a `ConfigMap` as a projection.
 pub const PROJECTION: &str = "confman.io/projection";
 
-/// Annotation of a projection: name of the `ConfigNamespace` that it is of.
+/// Annotation of a projected `ConfigMap`: name of the `ConfigNamespace` that owns it.
 pub const PROJECTION_OWNER: &str = "confman.io/config-namespace";
 
-/// Annotation of a projection: digest of its files.
+/// Annotation of a projected `ConfigMap`: digest of its files.
 pub const PROJECTION_DIGEST: &str = "confman.io/digest";
 
-/// Annotation of a projection: log index that its files are as new as.
+/// Annotation of a projected `ConfigMap`: the log index that its files reflect.
 pub const PROJECTION_REVISION: &str = "confman.io/revision";
 
 /// Annotation of a workload: name of the `ConfigNamespace` whose rollouts may restart it.
 pub const ROLLOUT_OPT_IN: &str = "confman.io/rollout";
 
-/// Annotation of a pod template, by which a rollout restarts its workload: log index and digest of the content.
+/// Pod template annotation that a rollout sets to restart a workload: log index and digest of the content.
 pub const ROLLOUT_RESTART: &str = "confman.io/config-revision";
 
-/// Annotation of a `ConfigNamespace`: a new value retries its failed rollouts.
+/// Annotation of a `ConfigNamespace`: changing its value retries the failed rollouts.
 pub const ROLLOUT_RETRY: &str = "confman.io/retry-rollout";
 
-/// Condition of a `PublishRequest`, `ConfigSet` or `ConfigNamespace` with rollouts or a watch: the workloads run its values.
+/// Condition type that is true once the workloads run the published values. Set on a `PublishRequest`, `ConfigSet` or
+/// `ConfigNamespace` with rollouts or a watch.
 pub const DELIVERED: &str = "Delivered";
 
-/// Written as that annotation it asks admission for a fresh stamp, in the name of whoever writes it.
+/// Value of the [`GOVERNANCE_STAMP`] annotation that requests a fresh stamp from admission, in the writer's name.
 pub const RESTAMP_VALUE: &str = "again";

@@ -1,4 +1,4 @@
-//! `ConfmanLogin`: a short-lived object through which a Kubernetes user obtains a credential for the nodes.
+//! The `ConfmanLogin` CRD: a short-lived object through which a Kubernetes user obtains a credential for the nodes.
 
 use garde::Validate;
 use kube::CustomResource;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::namespace::ClusterRef;
 
-/// Asks admission to bind the caller to a public key. Nothing in it is secret.
+/// A request that admission bind the caller to a public key. It contains nothing secret.
 #[derive(CustomResource, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
@@ -30,7 +30,7 @@ pub struct ConfmanLoginSpec {
     /// An Ed25519 public key: 32 bytes in base64.
     #[garde(length(chars, min = 44, max = 44))]
     pub public_key: String,
-    /// Who created the object. Written by admission.
+    /// The user who created the object. Written by admission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<LoginUser>,
 }
@@ -65,7 +65,7 @@ pub struct LoginUser {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfmanLoginStatus {
-    /// Write any text here, and admission replaces it with the signed login as JSON. Useless without the private key.
+    /// The signed login as JSON: write any text here and admission replaces it. Useless without the private key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub stamp: Option<String>,

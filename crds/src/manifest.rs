@@ -1,4 +1,4 @@
-//! The definitions of our kinds as YAML: what the derives give, and the rules at the root that they cannot.
+//! Generates the CRD manifests as YAML: the derived schemas, plus the root-level rules that the derives cannot express.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::CustomResourceExt as _;
@@ -7,30 +7,30 @@ use serde_json::{Value, json};
 pub use crate::compat::manifest::*;
 use crate::{ConfigNamespace, ConfigSet, ConfmanCluster, ConfmanLogin, PublishRequest};
 
-/// One committed file.
+/// One generated CRD file, as committed in the Helm chart.
 #[derive(Clone, Debug)]
 pub struct Manifest {
-    /// Name under `charts/confman-crds/templates`.
+    /// File name under `charts/confman-crds/templates`.
     pub file: &'static str,
-    /// Its content.
+    /// The CRD as YAML.
     pub yaml: String,
 }
 
-/// Why the YAML could not be made: a mistake in the types.
+/// Failure to generate a CRD, which indicates a bug in the types.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
-    /// A definition is no JSON.
+    /// A CRD could not be serialized as JSON.
     #[error("write a definition as JSON")]
     Json(#[from] serde_json::Error),
-    /// A definition is no YAML.
+    /// A CRD could not be converted to or from YAML.
     #[error("write a definition as YAML")]
     Yaml(#[from] serde_yaml::Error),
-    /// The schema has not the shape that the rules are put into.
+    /// The derived schema lacks the named section, which this module needs to edit.
     #[error("the definition has no {0}")]
     Missing(&'static str),
 }
 
-/// All definitions.
+/// Generates the manifests of all CRDs.
 pub fn all() -> Result<Vec<Manifest>, ManifestError> {
     let mut publish_request = serde_json::to_value(PublishRequest::crd())?;
     add_root_rules(&mut publish_request)?;
@@ -48,7 +48,7 @@ pub fn all() -> Result<Vec<Manifest>, ManifestError> {
     ]
     .into_iter()
     .map(|(file, mut crd)| {
-        // Where Helm removed a definition, every object of its kind would go with it.
+        // Stop Helm from deleting the CRD, which would delete every object of its kind.
         crd["metadata"]["annotations"]["helm.sh/resource-policy"] = json!("keep");
         let yaml = format!(
             "# Made from the types in crds/src by `make generate`.\n{}",
@@ -59,7 +59,7 @@ pub fn all() -> Result<Vec<Manifest>, ManifestError> {
     .collect()
 }
 
-/// The definitions as objects.
+/// Returns all CRDs as typed Kubernetes objects.
 pub fn crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
     all()?
         .iter()
@@ -67,7 +67,8 @@ pub fn crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
         .collect()
 }
 
-/// Rules about spec and status together can only stand at the root, and so can one about losing the whole status.
+/// Adds the CEL rules that only work at the schema root: those that compare spec with status, and the one against
+/// removing the whole status.
 fn add_root_rules(crd: &mut Value) -> Result<(), ManifestError> {
     let root = crd
         .pointer_mut("/spec/versions/0/schema/openAPIV3Schema")
@@ -96,7 +97,7 @@ fn add_root_rules(crd: &mut Value) -> Result<(), ManifestError> {
     Ok(())
 }
 
-/// A list to append to must always be there, and `null` instead of a status means the default, not nothing.
+/// Defaults `status` to `{reviews: []}`, also when it is `null`, so that reviewers always have a list to append to.
 fn add_default_status(crd: &mut Value) -> Result<(), ManifestError> {
     let status = crd
         .pointer_mut("/spec/versions/0/schema/openAPIV3Schema/properties/status")

@@ -1,4 +1,5 @@
-//! `ConfigNamespace`: a config namespace in Raft, its roles and its workflow.
+//! The `ConfigNamespace` CRD: a path in the configuration tree, with its roles, workflow, schema, webhooks and
+//! projections.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +41,7 @@ use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct ConfigNamespaceSpec {
-    /// The `ConfmanCluster`. Immutable.
+    /// The `ConfmanCluster` that stores the namespace. Immutable.
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf", "message": "clusterRef is immutable"}
     ]))]
@@ -78,8 +79,8 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
-    /// Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
-    /// on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+    /// Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
+    /// immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub freeze: Option<Freeze>,
@@ -113,6 +114,7 @@ pub struct ConfigNamespaceSpec {
     pub watch: Option<Watch>,
 }
 
+/// Default of `inherit`.
 fn inherits() -> bool {
     true
 }
@@ -121,13 +123,13 @@ fn inherits() -> bool {
 /// config namespace if it is empty. Published values are never deleted. Default: `Retain`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
-    /// Nothing.
+    /// Delete nothing.
     Retain,
-    /// What can be made again.
+    /// Delete what can be recreated: the projected `ConfigMap`s, and the config namespace if it is empty.
     Delete,
 }
 
-/// A `ConfmanCluster`.
+/// A reference to a `ConfmanCluster`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterRef {
@@ -143,7 +145,7 @@ pub struct ClusterRef {
     pub namespace: Option<String>,
 }
 
-/// Role assignments; each role may also do what the ones before it may. At most 256 subjects in all.
+/// Role assignments: at most 256 subjects in all. Each role includes the permissions of the roles before it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Roles {
@@ -181,8 +183,8 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
-    /// ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
-    /// it.
+    /// ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
+    /// contain the namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
@@ -203,10 +205,10 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub rollouts: Vec<RolloutStatus>,
-    /// The watch in effect.
+    /// The `spec.watch` that is in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch: Option<Watch>,
-    /// The progress of that watch.
+    /// The progress of the watch in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_progress: Option<WatchProgress>,
     /// The deletion policy that applies to the projections in effect.
@@ -219,7 +221,7 @@ pub struct ConfigNamespaceStatus {
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes refused, with the reason.
+    /// Reviews that the nodes rejected, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -227,14 +229,14 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-    /// predecessor.
+    /// Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+    /// references this digest as its predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
 }
 
-/// Governance that is asked for and not in force yet.
+/// A governance change that awaits approval and is not yet in effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingGovernance {
@@ -244,17 +246,18 @@ pub struct PendingGovernance {
     /// Digest of the change. A review must give it as `reviewedDigest`.
     #[schemars(length(max = 71))]
     pub digest: String,
-    /// Who submitted the change.
+    /// The user who submitted the change.
     #[schemars(length(max = 600))]
     pub requested_by: String,
-    /// One-line summary of what it loosens.
+    /// One-line summary of the settings that the change loosens.
     #[schemars(length(max = 1024))]
     pub loosens: String,
-    /// Who has approved so far.
+    /// The admins who have approved so far.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(max = 600)))]
     pub approved_by: Vec<String>,
-    /// The approvals in `status.reviews` that the nodes have accepted: user name to the time of its stamp.
+    /// The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
+    /// review's stamp.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub accepted_reviews: BTreeMap<String, String>,

@@ -1,4 +1,4 @@
-//! Proxies in front of the nodes, and between them and the Internet.
+//! Network settings of a cluster: reverse proxies in front of the nodes, and the egress proxy for outbound traffic.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -23,7 +23,8 @@ pub struct NetworkSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub egress_proxy: Option<EgressProxy>,
-    /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+    /// External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
+    /// console.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$"))]
     #[garde(length(chars, min = 1, max = 300))]

@@ -1,4 +1,5 @@
-//! How the nodes of a cluster are run: where, with which settings, and what becomes of their volumes.
+//! Operational settings of a `ConfmanCluster`: pod placement, volumes, Raft tuning, limits, webhook egress and
+//! observability.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::affinity::Affinity;
 use crate::tls::SecretRef;
 
-/// Where pods may run. Without it they spread over hosts and zones as far as there are any.
+/// Pod scheduling constraints. By default, pods spread across the available hosts and zones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
@@ -78,7 +79,7 @@ pub struct TopologySpreadConstraint {
     pub when_unsatisfiable: String,
 }
 
-/// Labels and annotations of what the operator makes for a cluster, beside its own.
+/// Extra labels and annotations for the objects that the operator creates for a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectMetadata {
@@ -99,7 +100,7 @@ pub struct ObjectMetadata {
     pub annotations: BTreeMap<String, String>,
 }
 
-/// What becomes of volumes.
+/// Retention and replacement of the nodes' persistent volumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
@@ -115,17 +116,17 @@ pub struct Volumes {
     pub lost_after_seconds: Option<i64>,
 }
 
-/// What becomes of the volumes of nodes that are no longer wanted.
+/// What happens to a node's volume when the cluster is deleted or scaled down.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum VolumeDeletionPolicy {
-    /// They stay until a new node needs their name.
+    /// Keep the volume until a new node needs its name.
     #[default]
     Retain,
-    /// They are deleted with the pods.
+    /// Delete the volume with its pod.
     Delete,
 }
 
-/// The Raft log of each node, and how soon a silent leader is replaced.
+/// Raft snapshots, log retention and election timing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -153,11 +154,11 @@ pub struct RaftSettings {
     pub election_timeout_milliseconds: Option<i64>,
 }
 
-/// Limits of each node.
+/// Disk, login, connection and watch limits of each node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLimits {
-    /// Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+    /// Free disk space in bytes below which writes are rejected; capped at an eighth of the volume. Default: 268435456
     /// (256 MiB).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 1_099_511_627_776_i64))]
@@ -171,7 +172,8 @@ pub struct NodeLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_connections: Option<i64>,
-    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.
+    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
+    /// so at most half.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_connections_per_address: Option<i64>,
@@ -187,7 +189,7 @@ pub struct NodeLimits {
     pub max_watches_per_principal: Option<i64>,
 }
 
-/// How nodes send webhooks.
+/// Networks that nodes may and may not send webhooks to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSettings {
@@ -211,7 +213,7 @@ pub struct WebhookSettings {
     pub own_networks: Vec<String>,
 }
 
-/// What nodes tell about themselves. Metrics are always served, on port 9090.
+/// Logging and tracing of the nodes. Metrics are always served on port 9090.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Observability {
@@ -225,7 +227,7 @@ pub struct Observability {
     pub tracing: Option<Tracing>,
 }
 
-/// Spans, by OTLP over gRPC.
+/// OpenTelemetry tracing, exported by OTLP over gRPC.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Tracing {

@@ -1,4 +1,5 @@
-//! Projections: published values as `ConfigMap`s beside their `ConfigNamespace`.
+//! Settings of projections: `ConfigMap`s that hold the published values, in the Kubernetes namespace of their
+//! `ConfigNamespace`.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -53,18 +54,18 @@ pub enum DotenvDialect {
     Node,
 }
 
-/// The form of a projection.
+/// The file format of a projection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ProjectionFormat {
-    /// A file for each key.
+    /// One file per key.
     Keys,
-    /// `config.json`.
+    /// All keys in one JSON file, `config.json` by default.
     Json,
-    /// `config.yaml`.
+    /// All keys in one YAML file, `config.yaml` by default.
     Yaml,
-    /// `config.env`.
+    /// All keys in one dotenv file, `config.env` by default.
     Dotenv,
-    /// `config.properties`.
+    /// All keys in one Java properties file, `config.properties` by default.
     Properties,
 }

@@ -1,4 +1,4 @@
-//! `PublishRequest`: a change of one or more keys, its reviews, and what became of it.
+//! The `PublishRequest` CRD: a change of one or more keys, its reviews and its outcome.
 
 use std::collections::BTreeMap;
 
@@ -133,7 +133,7 @@ pub struct PublishRequestSpec {
 }
 
 impl PublishRequestSpec {
-    /// A change set without a reason.
+    /// Creates the spec of a change set, with all optional fields unset.
     pub fn from_changes(namespace_ref: NamespaceRef, changes: Vec<KeyChange>) -> Self {
         Self {
             namespace_ref,
@@ -159,7 +159,7 @@ impl PublishRequestSpec {
         }
     }
 
-    /// Its keys, whichever form it has.
+    /// Returns the changed keys: `key` for a single-key request, or those in `changes` for a change set.
     pub fn keys(&self) -> impl Iterator<Item = &str> {
         let single = Some(self.key.as_str()).filter(|key| !key.is_empty());
         single
@@ -173,7 +173,7 @@ impl PublishRequestSpec {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct KeyChange {
-    /// The key.
+    /// The key to change.
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
     /// `Put`, `Delete` or `Rollback`. Default: `Put`.
@@ -234,7 +234,7 @@ pub struct ConfigSetRef {
     pub name: String,
 }
 
-/// A draft of the same key.
+/// A reference to the draft of the same key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct DraftRef {
@@ -245,7 +245,7 @@ pub struct DraftRef {
     pub digest: String,
 }
 
-/// Who asked, with admission's MAC over it, the spec and the object's name.
+/// The requester's identity, with admission's MAC over that identity, the spec and the object's name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RequestedBy {
@@ -276,7 +276,7 @@ pub struct RequestedBy {
     #[serde(default)]
     #[schemars(length(max = 32))]
     pub time: String,
-    /// ID of the stamp key.
+    /// ID of the stamp key that admission used.
     #[serde(default)]
     #[schemars(length(max = 64))]
     pub key_id: String,
@@ -319,7 +319,7 @@ pub struct PublishRequestStatus {
     /// Number of valid approvals so far.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_approvals: Option<i32>,
-    /// The version that it published.
+    /// The version of the key that the request published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<i64>,
     /// The undo window that reviewers approve: `spec.undoWindow`, or the namespace's default.
@@ -337,8 +337,8 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 2000))]
     pub base_versions: Option<BTreeMap<String, i64>>,
-    /// The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
-    /// masked. Truncated at 16 KiB, which the last line then says.
+    /// The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets
+    /// are masked. Truncated at 16 KiB, with a note on the last line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16_384))]
     pub diff: Option<String>,
@@ -351,7 +351,8 @@ pub struct PublishRequestStatus {
     /// namespace and of its parent must then be among the approvers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_admin: bool,
-    /// Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.
+    /// Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
+    /// decided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 600)))]
     pub eligible_approvers: Vec<String>,
@@ -363,8 +364,7 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub warnings: Vec<Warning>,
-    /// How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-    /// it up.
+    /// Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delivery: Vec<Delivery>,
     /// The request's history with Raft log positions, oldest first.
@@ -375,7 +375,7 @@ pub struct PublishRequestStatus {
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes refused, with the reason.
+    /// Reviews that the nodes rejected, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -384,11 +384,11 @@ pub struct PublishRequestStatus {
 /// The undo of a published request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Undone {
-    /// Who undid it: a person, or the operator after a failed rollout.
+    /// Who undid the change: a person, or the operator after a failed rollout.
     pub by: String,
     /// Time of the undo.
     pub time: String,
-    /// Why.
+    /// Reason given for the undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
@@ -399,13 +399,13 @@ pub struct Undone {
 pub struct RecordedStep {
     /// `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.
     pub step: String,
-    /// Who took the step.
+    /// The principal that performed the step.
     pub actor: String,
     /// Time of the step.
     pub time: String,
-    /// Raft term.
+    /// Raft term of the step's log entry.
     pub term: i64,
-    /// Raft index.
+    /// Index of the step's Raft log entry.
     pub index: i64,
 }
 
@@ -416,12 +416,12 @@ pub struct Violation {
     /// JSON pointer to the invalid value, starting with the key. Empty if the violation concerns the whole namespace.
     #[schemars(length(max = 1024))]
     pub pointer: String,
-    /// What is wrong.
+    /// Human-readable description of the violation.
     #[schemars(length(max = 1024))]
     pub message: String,
 }
 
-/// Something about the change of one key that is probably a mistake.
+/// A likely mistake in the change of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
@@ -429,10 +429,10 @@ pub struct Warning {
     /// `TooManyWarnings`.
     #[schemars(length(max = 64))]
     pub code: String,
-    /// The key that is changed.
+    /// The key that the warning is about.
     #[schemars(length(max = 253))]
     pub key: String,
-    /// What is wrong.
+    /// Human-readable description of the likely mistake.
     #[schemars(length(max = 1024))]
     pub message: String,
 }
@@ -461,7 +461,8 @@ pub struct Review {
     pub stamp: Option<ReviewStamp>,
 }
 
-/// Who reviewed, as the API server authenticated them, with admission's MAC over it and the whole review.
+/// The reviewer's identity as the API server authenticated it, with admission's MAC over that identity and the whole
+/// review.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewStamp {
@@ -488,7 +489,7 @@ pub struct ReviewStamp {
     /// Time of the review.
     #[schemars(length(max = 32))]
     pub time: String,
-    /// ID of the stamp key.
+    /// ID of the stamp key that admission used.
     #[schemars(length(max = 64))]
     pub key_id: String,
     /// Admission's MAC in base64, which it exchanges for a signature once the object is stored.
@@ -496,14 +497,14 @@ pub struct ReviewStamp {
     pub signature: String,
 }
 
-/// A review that the nodes refused.
+/// A review that the nodes rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RefusedReview {
     /// The reviewer's user name.
     #[schemars(length(max = 256))]
     pub reviewer: String,
-    /// The decision that was refused.
+    /// The `decision` of the rejected review.
     #[schemars(length(max = 32))]
     pub decision: String,
     /// Machine-readable reason, such as `SelfApproval`.

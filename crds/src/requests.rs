@@ -1,4 +1,4 @@
-//! What a cluster says about the `PublishRequest` objects for it.
+//! Cluster-wide settings for cleaning up finished `PublishRequest` objects.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Settings of the `PublishRequest` objects for a cluster.
+/// Cleanup of a cluster's finished `PublishRequest` objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
@@ -20,7 +20,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// How long a decided request stays; none for ever, and where the text is none that the definition lets through.
+    /// Parses `ttlAfterFinished`. `None` means keep forever: the field is unset or malformed.
     pub fn ttl(&self) -> Option<Duration> {
         let text = self.ttl_after_finished.as_deref()?;
         let number = text.trim_end_matches(['s', 'm', 'h', 'd']);

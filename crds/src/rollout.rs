@@ -11,7 +11,7 @@ use crate::validation::object_name;
 /// Restarts workloads in stages when the projected values change; see `docs/guides/rollouts.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct Rollout {
-    /// The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.
+    /// The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.
     #[garde(length(min = 1, max = 8), dive)]
     pub stages: Vec<RolloutStage>,
     /// How long all stages must stay healthy after the last has passed. Default: `10m`.
@@ -33,7 +33,7 @@ pub struct Watch {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 8), dive)]
     pub checks: Vec<Check>,
-    /// How long they must stay healthy after a publish. Default: `10m`.
+    /// How long the workloads and checks must stay healthy after a publish. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
@@ -69,7 +69,7 @@ pub struct Check {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Prometheus {
-    /// Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
+    /// Base URL of the Prometheus HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
     #[schemars(regex(
         pattern = r"^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$"
     ))]
@@ -81,7 +81,7 @@ pub struct Prometheus {
     pub secret_ref: Option<SecretRef>,
 }
 
-/// Workloads that get a change together, from a `ConfigMap` of their own.
+/// A group of workloads that receive a change together, through the stage's own `ConfigMap`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct RolloutStage {

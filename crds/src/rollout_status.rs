@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::rollout::WorkloadKind;
 
-/// How far a change has come in one workload.
+/// Progress of a change in one workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Delivery {
     /// Name of the stage.
@@ -28,15 +28,15 @@ pub struct Delivery {
 /// The state of a change in one workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeliveryState {
-    /// It is not the workload's turn, or something blocks it.
+    /// The workload's stage has not started, or the workload is blocked.
     Waiting,
-    /// Its pods are being replaced.
+    /// The workload's pods are being replaced.
     RollingOut,
-    /// All of its pods have the change, and the soak or bake is not over.
+    /// All of the workload's pods have the change, and the soak or bake is still running.
     Soaking,
-    /// Its stage has passed.
+    /// The workload's stage has passed.
     Delivered,
-    /// Its stage has failed.
+    /// The workload's stage has failed.
     Failed,
 }
 
@@ -46,46 +46,47 @@ pub enum DeliveryState {
 pub struct RolloutStatus {
     /// The `configMapName` of the projection.
     pub config_map_name: String,
-    /// Digest of the content that is rolled out.
+    /// Digest of the content that is being rolled out.
     pub digest: String,
-    /// Log index of that content.
+    /// Log index of the content that is being rolled out.
     pub revision: i64,
     /// Log index at which the rollout was configured. Earlier changes restarted nothing.
     pub first_revision: i64,
-    /// Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
+    /// Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
+    /// the rollout to finish.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<i64>,
-    /// Log indexes of the newest changes that were replaced before their rollout had finished.
+    /// Log indexes of the most recent changes that were replaced before their rollout had finished.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<i64>,
-    /// Log indexes of the newest changes that left the content as it was.
+    /// Log indexes of the most recent changes that did not alter the projected content.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unprojected: Vec<i64>,
-    /// Log indexes of the newest changes of secrets only, which no `ConfigMap` holds.
+    /// Log indexes of the most recent changes that touched only secrets, which are never projected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withheld: Vec<i64>,
-    /// Log indexes of the newest changes of both secrets and other keys.
+    /// Log indexes of the most recent changes that touched both secrets and other keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partly_withheld: Vec<i64>,
-    /// The last content that finished its bake. A failed stage returns to it.
+    /// The last content that finished its bake. A failed stage is rolled back to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_good: Option<GoodContent>,
-    /// Since when all stages have had the content and been healthy. The bake counts from here.
+    /// Time since which all stages have had the content and been healthy. The bake is measured from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baking_since: Option<String>,
-    /// How often stages returned from this content to the last good one.
+    /// Number of times that stages were rolled back from this content to the last good content.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub retries: i32,
     /// The last value of the annotation `confman.io/retry-rollout` that was acted on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_annotation: Option<String>,
-    /// What is wrong with the `ConfigMap`s. The `Projected` condition repeats it.
+    /// The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<ProjectionProblem>,
     /// Why the content cannot be read or written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked: Option<String>,
-    /// The stages, in order.
+    /// The progress of each stage, in order.
     pub stages: Vec<StageStatus>,
 }
 
@@ -95,52 +96,53 @@ pub struct RolloutStatus {
 pub struct StageStatus {
     /// Name of the stage.
     pub name: String,
-    /// Name of its `ConfigMap`.
+    /// Name of the stage's `ConfigMap`.
     pub config_map_name: String,
-    /// Digest of the content of that `ConfigMap`.
+    /// Digest of the content in the stage's `ConfigMap`.
     pub digest: String,
-    /// Log index of that content.
+    /// Log index of the content in the stage's `ConfigMap`.
     pub revision: i64,
     /// Log index of the last content that passed this stage.
     pub delivered_revision: i64,
-    /// Log index of the content that was blamed for a failure here, until a rollout finishes.
+    /// Log index of the content that was blamed for a failure of this stage. Cleared when a rollout finishes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_revision: Option<i64>,
     /// Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<String>,
-    /// When it got its content. Checks compare with the minute before.
+    /// Time at which the stage received its content. Checks use the minute before as their baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,
-    /// When it returned to the last good content. Its next turn waits until its checks have recovered.
+    /// Time at which the stage was rolled back to the last good content. Its next rollout waits until its checks have
+    /// recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_at: Option<String>,
-    /// Since when it has been healthy without a break. The soak counts from here.
+    /// Time since which the stage has been continuously healthy. The soak is measured from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soaking_since: Option<String>,
-    /// Which check blocks it, and why.
+    /// Which check blocks the stage, and why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked: Option<String>,
     /// Why the stage has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// Whether the change is taken to be the cause of that failure.
+    /// Whether the stage's failure is attributed to the change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub change_blamed: bool,
-    /// IDs of the publish requests that are still to be undone for that failure.
+    /// IDs of the publish requests that still have to be undone because of the failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
-    /// Whether it passed without running a pod.
+    /// Whether the stage passed without running a pod.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub untested: bool,
-    /// Its checks, while a change is watched.
+    /// Results of the stage's checks, while a change is being monitored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckStatus>,
-    /// Its workloads.
+    /// The progress of the stage's workloads.
     pub workloads: Vec<WorkloadStatus>,
 }
 
-/// The progress of one workload towards the content of its stage.
+/// The progress of one workload in adopting the content of its stage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadStatus {
@@ -157,62 +159,62 @@ pub struct WorkloadStatus {
     /// Which pod is stuck and why, or what blocks the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// Whether it was healthy before the restart. Only then does its failure undo a change.
+    /// Whether the workload was healthy before the restart. Only then can its failure undo a change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_healthy: bool,
-    /// Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+    /// Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_down: bool,
-    /// How often a pod restarted or lost readiness since all were first ready.
+    /// Number of times that a pod restarted or lost readiness since all pods were first ready.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub interruptions: i32,
-    /// When the last of those interruptions began.
+    /// Start time of the last interruption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interrupted_at: Option<String>,
-    /// The pods that were last seen ready together.
+    /// Timestamps of the pods as of the last time that all were ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_pods: Option<ReadyPods>,
-    /// Which pod crash-loops, while no change is watched.
+    /// Which pod is crash-looping, while no change is being monitored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crash_loop: Option<String>,
-    /// Digest of its pod template before the restart.
+    /// Digest of the workload's pod template before the restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<String>,
-    /// Since when it has been unready without progress.
+    /// Time since which the workload has been unready without making progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unready_since: Option<String>,
-    /// Why the API server denies its restart.
+    /// Why the API server denies the restart of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub denial: Option<String>,
 }
 
-/// Content that a `ConfigMap` can return to.
+/// Known-good content that a `ConfigMap` can be rolled back to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GoodContent {
-    /// Its digest; empty if an earlier release did not keep it.
+    /// Digest of the content; empty if an earlier release did not retain it.
     pub digest: String,
-    /// Its log index.
+    /// Log index of the content.
     pub revision: i64,
 }
 
-/// Why the `ConfigMap`s of a rollout are not as they should be.
+/// A problem that keeps the `ConfigMap`s of a rollout from reaching their desired state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProjectionProblem {
     /// The reason of the `Projected` condition.
     pub reason: String,
-    /// Its message.
+    /// The message of the `Projected` condition.
     pub message: String,
 }
 
-/// Two times that tell a pod which has lost readiness from one which is new, without listing the pods.
+/// Two timestamps that distinguish a pod that lost readiness from a new pod, without listing the pods.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReadyPods {
-    /// When the newest of them was created.
+    /// Creation time of the newest pod.
     pub created_at: String,
-    /// When one of them last became ready or had a container exit.
+    /// The last time that one of the pods became ready or had a container exit.
     pub changed_at: String,
 }
 
@@ -222,31 +224,31 @@ pub struct ReadyPods {
 pub struct CheckStatus {
     /// Name of the check.
     pub name: String,
-    /// Its `PromQL`.
+    /// The check's `PromQL` query.
     pub query: String,
-    /// Its threshold, such as `max 0.05`.
+    /// The check's threshold, such as `max 0.05`.
     pub threshold: String,
     /// `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.
     pub state: CheckState,
-    /// The value that was nearest to the threshold, or furthest beyond it.
+    /// The worst value of the result: the one closest to the threshold, or furthest beyond it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// Why Prometheus gave no result.
+    /// Why the Prometheus query failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// When it was last evaluated.
+    /// Time of the last evaluation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked_at: Option<String>,
-    /// Since when it has been in this state.
+    /// Time at which the check entered its current state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// Consecutive breaches.
+    /// Number of consecutive breaches.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub breaches: i32,
-    /// How often it has broken the soak or bake, and then passed again.
+    /// Number of times that the check interrupted the soak or bake and then passed again.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub interruptions: i32,
-    /// Whether it breached in the minute before the change. Then it undoes nothing.
+    /// Whether the check already breached in the minute before the change. If so, it triggers no undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_before: Option<bool>,
 }
@@ -254,7 +256,7 @@ pub struct CheckStatus {
 /// The state of a check.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum CheckState {
-    /// It was not evaluated yet.
+    /// The check has not been evaluated yet.
     #[default]
     Pending,
     /// Every value is within the threshold.
@@ -263,7 +265,7 @@ pub enum CheckState {
     Breaching,
     /// The result is empty or `NaN`.
     NoData,
-    /// Prometheus is unreachable, or refuses the query.
+    /// Prometheus is unreachable, or rejects the query.
     Error,
 }
 
@@ -287,28 +289,29 @@ pub struct WatchProgress {
     /// Log indexes of the newest changes that were blamed for a failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failed: Vec<i64>,
-    /// When the first of the suspected changes was published. Checks compare with the minute before.
+    /// Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+    /// baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,
-    /// Since when everything has been healthy without a break.
+    /// Time since which all workloads and checks have been continuously healthy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub healthy_since: Option<String>,
-    /// Which check blocks it, and why.
+    /// Which check blocks the watch, and why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked: Option<String>,
     /// Why the watch has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// Whether a change is taken to be the cause of that failure.
+    /// Whether the failure is attributed to a change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub change_blamed: bool,
-    /// IDs of the publish requests that are still to be undone for that failure.
+    /// IDs of the publish requests that still have to be undone because of the failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
-    /// Its workloads.
+    /// The health of the watched workloads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<WorkloadStatus>,
-    /// Its checks, while a change is watched.
+    /// Results of the watch's checks, while a change is being monitored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckStatus>,
 }

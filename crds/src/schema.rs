@@ -1,8 +1,8 @@
-//! Pieces of schema that more than one kind uses.
+//! Hand-written JSON schema fragments that several CRDs share.
 
 use schemars::{Schema, SchemaGenerator, json_schema};
 
-/// Conditions by the Kubernetes API conventions, one of each type.
+/// Schema of a list of standard Kubernetes conditions, keyed by `type`.
 pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "array",
@@ -25,7 +25,7 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// A quantity such as `500m`, `1` or `2Gi`.
+/// Schema of a map of resource quantities such as `500m`, `1` or `2Gi`.
 pub(crate) fn quantities(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -37,7 +37,7 @@ pub(crate) fn quantities(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// Any JSON value. CEL cannot see into it; admission bounds its depth and size.
+/// Schema of an arbitrary JSON value. CEL cannot inspect it, so admission limits its depth and size.
 pub(crate) fn any_json(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "x-kubernetes-preserve-unknown-fields": true,
@@ -46,7 +46,7 @@ pub(crate) fn any_json(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// An object whose members are any JSON values.
+/// Schema of an object with arbitrary JSON values.
 pub(crate) fn any_object(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
 }

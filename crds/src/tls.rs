@@ -1,4 +1,4 @@
-//! The certificate that clients of a cluster see, and references to Secrets.
+//! TLS settings of a cluster's client port, and the `SecretRef` type that other settings share.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -13,7 +13,7 @@ pub struct SecretRef {
     pub name: String,
 }
 
-/// TLS on the port for clients, see `docs/operations/configuration.md`. Nodes take up a new certificate while they run.
+/// TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -48,19 +48,19 @@ pub struct Tls {
     pub include_service_names: Option<bool>,
 }
 
-/// Where the certificate for clients comes from.
+/// The source of the certificate that nodes serve to clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum TlsMode {
-    /// The operator signs it with the CA of the cluster, and renews it every eight hours.
+    /// The operator issues the certificate from the cluster's CA, and renews it every eight hours.
     Managed,
-    /// It is in a Secret that somebody else looks after.
+    /// The certificate is in a Secret that you provide and renew.
     Secret,
-    /// cert-manager issues and renews it.
+    /// cert-manager issues and renews the certificate.
     CertManager,
 }
 
-/// An issuer of cert-manager.
+/// A reference to a cert-manager issuer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct IssuerRef {

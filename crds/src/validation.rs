@@ -4,7 +4,7 @@
 
 use garde::Validate;
 
-/// A refusal lists at most this many errors.
+/// Maximum number of field errors in one rejection message.
 const MAX_ERRORS: usize = 8;
 
 /// Validates `value`, which is at `field` of an object. The error names each invalid field by its path in the manifest.
@@ -16,7 +16,7 @@ pub fn validate(field: &str, value: &impl Validate<Context = ()>) -> Result<(), 
     })
 }
 
-/// A path of Rust field names as serde renames them.
+/// Converts a path of Rust field names to their serialized names.
 fn json_path(path: &str) -> String {
     let path = path.replace("schema.reference", "schema.ref");
     let mut words = path.split('_');
@@ -28,7 +28,8 @@ fn json_path(path: &str) -> String {
     renamed
 }
 
-/// Admission puts the name into a request path before the API server has checked its pattern.
+/// garde rule: a valid Kubernetes object name. Needed because admission puts the name into a request path before the
+/// API server has checked its pattern.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature of a garde rule")]
 pub(crate) fn object_name(name: &str, (): &()) -> garde::Result {
     let is_alphanumeric = |character: char| character.is_ascii_lowercase() || character.is_ascii_digit();
@@ -42,7 +43,7 @@ pub(crate) fn object_name(name: &str, (): &()) -> garde::Result {
     )))
 }
 
-/// A garde adapter for texts that nodes limit in bytes. Its message names the unit, which the default one does not.
+/// A garde adapter for strings that nodes limit in bytes. Unlike garde's default message, its error names the unit.
 pub(crate) mod byte_limit {
     pub(crate) mod length {
         pub(crate) mod bytes {

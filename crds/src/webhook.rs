@@ -1,4 +1,4 @@
-//! Webhooks: who is told what happens in a namespace.
+//! Settings of the webhooks that notify external services of a namespace's events.
 
 use std::collections::BTreeMap;
 
@@ -41,14 +41,14 @@ pub struct Webhook {
         "additionalProperties" = {"type": "string", "minLength": 1, "maxLength": 1024}
     ))]
     pub headers: BTreeMap<String, String>,
-    /// Whether messages about requests show old and new values; secrets never show. Needs cluster version 3. Default:
-    /// true in a cluster created at cluster version 3, false in an upgraded one.
+    /// Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
+    /// Default: true in a cluster created at cluster version 3, false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<bool>,
 }
 
-/// A Secret with the entry `namespace`, the path that it may be used for, also below; the entry `key`, one to four lines
-/// `whsec_` and base64; and where URL or headers want it the entry `token`.
+/// A webhook's Secret. Its entries are `key` (one to four lines of `whsec_` and base64), `namespace` (the path that may
+/// use it, with its descendants) and, if the URL or a header contains `{secret}`, `token`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSecretRef {
@@ -64,17 +64,17 @@ pub struct WebhookSecretRef {
 pub enum WebhookFormat {
     /// Confman's own JSON.
     Generic,
-    /// For Slack.
+    /// A Slack message.
     Slack,
-    /// For Microsoft Teams.
+    /// A Microsoft Teams message.
     Teams,
 }
 
-/// An event type.
+/// A type of event that a webhook can subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookEvent {
-    /// A request waits for review.
+    /// A request was submitted and awaits review.
     Submitted,
     /// An approval was counted.
     Approved,
@@ -84,6 +84,6 @@ pub enum WebhookEvent {
     Published,
     /// An earlier value went live again.
     RolledBack,
-    /// A value is older than its schema allows.
+    /// A value is older than its schema allows, and should be rotated.
     RotationDue,
 }

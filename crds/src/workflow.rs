@@ -1,4 +1,4 @@
-//! What must happen before a change is published, what values must look like, and how long history stays.
+//! Governance settings of a namespace: approval workflow, freeze, value schema and history retention.
 
 use garde::Validate;
 use schemars::JsonSchema;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::validation::byte_limit;
 
-/// What must happen before a change is published; see `docs/concepts/approvals.md`.
+/// The approval rules that a change must satisfy before it is published; see `docs/concepts/approvals.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
@@ -66,7 +66,7 @@ pub struct Freeze {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub until: Option<String>,
-    /// Shown with the requests that wait.
+    /// Why publishing is frozen; shown on the requests that wait for the freeze to end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(adapt(byte_limit), length(bytes, max = 256))]
     pub reason: Option<String>,
@@ -85,9 +85,9 @@ fn one() -> i32 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PublishMode {
-    /// The last approval publishes.
+    /// The last approval publishes the change.
     Automatic,
-    /// A publisher does.
+    /// A publisher publishes the change once it is approved.
     Manual,
 }
 
@@ -96,9 +96,9 @@ pub enum PublishMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RollbackMode {
-    /// A publisher rolls back at once.
+    /// A publisher can roll back immediately, without review.
     Instant,
-    /// By a request.
+    /// A rollback needs an approved publish request.
     Reviewed,
 }
 
@@ -107,23 +107,24 @@ pub enum RollbackMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WarningMode {
-    /// It is shown.
+    /// Warnings are shown to submitters and reviewers.
     Warn,
-    /// The change is refused.
+    /// A change that has a warning is rejected.
     Deny,
 }
 
-/// A channel for requests and reviews.
+/// How requests and reviews are submitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Channel {
-    /// By objects.
+    /// Through Kubernetes objects.
     Kubernetes,
-    /// By the interface of the nodes.
+    /// Through the nodes' HTTP API.
     Http,
 }
 
-/// What the values of a namespace must look like: exactly one of `inline`, `ref` and `configMapRef`; see `docs/guides/schemas.md`.
+/// The JSON Schema for a namespace's values: exactly one of `inline`, `ref` and `configMapRef`; see
+/// `docs/guides/schemas.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -146,7 +147,7 @@ pub struct Schema {
     pub config_map_ref: Option<SchemaConfigMapRef>,
 }
 
-/// An entry of a `ConfigMap`, as it was when its digest was taken: another text counts only with its own digest.
+/// A `ConfigMap` entry, pinned by its digest: an edit of the entry takes effect only with a new digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaConfigMapRef {
@@ -176,7 +177,7 @@ pub struct SchemaReference {
     pub revision: i64,
 }
 
-/// How long superseded versions stay; one is dropped only when it breaks both limits.
+/// How long superseded versions are retained; a version is dropped only when it exceeds both limits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryRetention {

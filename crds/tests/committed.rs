@@ -1,4 +1,4 @@
-//! The committed YAML and the CRD reference are those that the types make.
+//! Checks that the committed CRD YAML and the CRD reference match what the Rust types generate.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -65,7 +65,7 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
     Ok(())
 }
 
-/// One table row for each field of `object`, followed by those of its members.
+/// Writes one table row for each field of `object`, followed by the rows of its nested fields.
 fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Result {
     for (name, field) in object["properties"].as_object().into_iter().flatten() {
         let path = format!("{prefix}{name}");
@@ -127,7 +127,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// `description` on one line, with each `docs/PAGE` as a link.
+/// Puts `description` on one line and turns each `docs/PAGE` into a link.
 fn link_pages(description: &str) -> String {
     let words = description.split_whitespace().map(|word| {
         match word.strip_prefix("`docs/").and_then(|rest| rest.split_once('`')) {

@@ -1,4 +1,7 @@
-//! Chaos: real nodes under load that are killed, stopped, cut off and unplugged, and a judge of what their clients were told.
+//! Chaos testing: runs real nodes under load, injects faults (kills, pauses, partitions, disk failures, power cuts) and
+//! checks the responses that clients received.
+//!
+//! `run` drives a run, `injector` injects the faults, and `oracle` checks the recorded `history`.
 
 pub mod availability;
 pub mod background_fault;

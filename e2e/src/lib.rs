@@ -1,4 +1,9 @@
-//! Black-box tests of Confman: the demo's story, chaos runs and load generators, on one harness.
+//! Black-box tests and tools for Confman, which run its real binaries.
+//!
+//! - `story`: the demo scenario on Kubernetes, which the end-to-end tests also assert.
+//! - `chaos`: fault injection with consistency checks.
+//! - `load`: benchmarks.
+//! - `harness`: the process, HTTP and Kubernetes helpers that they share.
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -8,7 +13,7 @@ pub mod harness;
 pub mod load;
 pub mod story;
 
-// Paths of release 0.1.0.
+// Keeps the paths of release 0.1.0 compiling.
 #[doc(hidden)]
 pub use {
     confman_audit_verifier as audit, confman_tidy as tidy,

@@ -1,5 +1,5 @@
-//! The load tool: the same closed loop against Confman, etcd and a bare HTTP server, bounded in time and count; and what
-//! a node makes of many keys and of many watches.
+//! Benchmarks: runs the same load, bounded in time and operation count, against Confman, etcd and a bare HTTP server,
+//! and measures how a node scales with keys and watches.
 
 mod application;
 pub mod bare;
@@ -30,34 +30,34 @@ use crate::harness::kubernetes::cache_dir;
 #[doc(hidden)]
 pub use crate::harness::people;
 
-/// What a client does over and over.
+/// A workload: the operation that a client repeats, over a range of keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Workload {
-    /// To each key.
+    /// The operation to run on each key.
     pub operation: Operation,
     /// Number of keys.
     pub keys: u64,
-    /// Size of a value.
     pub value_bytes: usize,
 }
 
-/// On the disk of the home folder: the temporary folder is memory on some systems, and an fsync there costs nothing.
+/// Creates a temporary directory under the home directory. On some systems the default one is in memory, where fsync
+/// costs nothing.
 pub fn scratch_dir() -> anyhow::Result<tempfile::TempDir> {
     let parent = cache_dir()?.join("bench");
     std::fs::create_dir_all(&parent).context("create the folder for the data")?;
     tempfile::tempdir_in(parent).context("create a folder for the data")
 }
 
-/// Key number `sequence` of `keys` keys; consecutive operations touch different keys.
+/// The key for operation number `sequence`, out of `keys` keys; consecutive operations use different keys.
 pub fn key(sequence: u64, keys: u64) -> String {
     // An odd multiplier visits every key before it repeats when `keys` is a power of ten.
     format!("key-{:06}", sequence.wrapping_mul(7_919) % keys)
 }
 
-/// A value of `bytes` bytes that no other sequence number gives (as long as 20 digits fit).
+/// A value of `bytes` bytes that is unique to `sequence` (provided that 20 digits fit).
 pub fn value(sequence: u64, bytes: usize) -> String {
     let digits = sequence.to_string();
-    // A format's width ends at 65,535.
+    // `format!` cannot pad this: its width is limited to 65,535.
     "0".repeat(bytes.saturating_sub(digits.len())) + &digits
 }
 

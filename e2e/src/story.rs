@@ -1,4 +1,7 @@
-//! The story that the demo shows and the e2e test asserts: one change, from a person's request to a pod's read.
+//! The demo scenario (the "story"), which the end-to-end test also asserts: it installs Confman on Kubernetes and
+//! follows changes from a user's request to a pod's read.
+//!
+//! `DEMO_STEPS` lists the steps, which share a `DemoContext` and are implemented in the submodules.
 
 mod config_set;
 mod day_two;
@@ -42,56 +45,55 @@ pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
 
-/// What the story declares, and whoever tries Confman.
+/// The sample manifests, which the demo applies and users can try.
 const SAMPLES: &str = "manifests/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.
 pub const CLUSTER: &str = "demo";
 /// Name of the `ConfigNamespace`.
 pub const CONFIG_NAMESPACE: &str = "payments";
-/// Its path.
+/// Path of that config namespace.
 pub const PATH: &str = "/teams/payments";
-/// The key that is changed.
+/// The key that the demo changes.
 pub const KEY: &str = "api-version";
-/// The same as people call it.
+/// That key as the plugin names it: `NAMESPACE/KEY`.
 pub const QUALIFIED_KEY: &str = "payments/api-version";
-/// Secret with the API key of the pod that reads.
+/// Name of the Secret with the reader pod's API key.
 pub const READER_KEY_SECRET: &str = "reader-api-key";
-/// The person who asks.
+/// The user who submits changes.
 pub const REQUESTER: &str = "ada";
-/// The person who approves.
+/// The user who approves changes.
 pub const APPROVER: &str = "bob";
 
-/// One step: what it is called, why it matters, what it does, and what to look at when it fails.
+/// One step of a scenario.
 pub struct Step {
-    /// What happens.
     pub title: &'static str,
-    /// Why one should care, in a sentence.
+    /// One sentence on why the step matters, printed under the title.
     pub why: &'static str,
+    /// Runs the step and returns a one-line summary.
     run: fn(&mut DemoContext<'_>) -> anyhow::Result<String>,
+    /// `kubectl` commands that are run and shown if the step fails.
     diagnostics: &'static [&'static str],
 }
 
-/// What the steps share.
+/// The context that the steps of a scenario share.
 pub struct DemoContext<'a> {
-    /// Where it is shown.
     pub console: &'a Console,
-    /// Where it plays.
     pub kubernetes: &'a Kubernetes,
-    /// What people have at hand: the plugin too, in the Kubernetes namespace of the samples.
+    /// A `kubectl` that has the plugin and defaults to the samples' Kubernetes namespace.
     pub kubectl: Kubectl,
-    /// Pod that led when the story last looked.
+    /// The pod that was the leader when last checked.
     pub leader: String,
-    /// Values of the story's key and their versions, in their order.
+    /// The published values of `KEY` with their versions, oldest first.
     pub published: Vec<(String, u64)>,
-    /// Name of the request that waits for a review.
+    /// Name of the request that is waiting for review.
     pub open: String,
-    /// What manifests say instead of the names of the images, and of the person who installs.
+    /// Substitutions in manifests, for the image names and the installing user.
     replacements: Vec<Replacement>,
     /// The release that runs instead of this build, and the directory with its binaries.
     released: Option<(Release, PathBuf)>,
-    /// Where such manifests are written, and stay for as long as this Kubernetes does.
+    /// Directory for the rewritten manifests; it lives as long as the Kubernetes cluster.
     dir: PathBuf,
-    /// Part of the name of each request that is made by hand, so that the story can be played again on the same Kubernetes.
+    /// Suffix for the names of manually created requests, so that the demo can run again on the same cluster.
     run_id: String,
 }
 
@@ -129,7 +131,7 @@ impl<'a> DemoContext<'a> {
         matches!(&self.released, Some((release, _)) if release.cluster_version == 1)
     }
 
-    /// Remembers what went live; numbers of versions have no gaps.
+    /// Records a published value, and checks that version numbers have no gaps.
     fn record_published(&mut self, value: &str, version: u64) -> anyhow::Result<()> {
         if let Some((_, before)) = self.published.last() {
             anyhow::ensure!(version == before + 1, "published as version {version} after {before}");
@@ -143,7 +145,7 @@ impl<'a> DemoContext<'a> {
         self.kubectl.run(self.console, None, arguments)
     }
 
-    /// Waits until `look` finds something in an object of the samples' Kubernetes namespace.
+    /// Polls an object in the samples' Kubernetes namespace until `check` returns `Found`.
     fn wait_for<T>(
         &self,
         kind: &str,
@@ -154,19 +156,19 @@ impl<'a> DemoContext<'a> {
         self.kubectl.wait_for(self.console, object, STEP_TIMEOUT, check)
     }
 
-    /// Waits until `condition` of such an object is true, and returns the object.
+    /// Waits until `condition` of an object in the samples' Kubernetes namespace is true, and returns the object.
     fn await_condition(&self, kind: &str, name: &str, condition: &str) -> anyhow::Result<Value> {
         self.wait_for(kind, name, |object| {
             Ok(check_condition(object, condition).map(|()| object.clone()))
         })
     }
 
-    /// Name of one of this run's requests that are made by hand.
+    /// A name for a manually created request that is unique to this run.
     fn request_name(&self, suffix: &str) -> String {
         format!("{KEY}-{suffix}-{}", self.run_id)
     }
 
-    /// A copy of the manifest at `path` that fits this Kubernetes.
+    /// Copies the manifest at `path` with this run's substitutions, and returns the path of the copy.
     fn prepare_manifest(&self, path: &str) -> anyhow::Result<String> {
         images::copy_manifest(path, &self.dir, &self.replacements)
     }
@@ -183,59 +185,59 @@ const CONFIG_SETS: &str = "kubectl -n confman-demo get configsets -o yaml";
 const ROLLOUT_STATUS: &str = "kubectl -n confman-demo get confignamespace checkout -o jsonpath={.status}";
 const REQUESTS: &str = "kubectl -n confman-demo get publishrequests -o yaml";
 
-/// The story, in order. The Kubernetes itself comes up before it.
+/// The steps of the demo, in order. The Kubernetes cluster must already be up.
 pub const DEMO_STEPS: &[Step] = &[
     Step {
-        title: "Images of the programs are made and loaded",
-        why: "Without a Docker daemon: the stripped program and the libraries it links to, nothing else.",
+        title: "Container images are built and loaded",
+        why: "No Docker daemon is needed: an image holds little more than the stripped binary and its libraries.",
         run: install::load_images,
         diagnostics: &[PODS],
     },
     Step {
-        title: "Kinds, operator and admission are installed with Helm",
-        why: "Two charts: the definitions outlive everything, the rest can be removed and brought back.",
+        title: "CRDs, operator and admission are installed with Helm",
+        why: "There are two charts: the CRDs survive an uninstall, and everything else can be removed and reinstalled.",
         run: install::install_operator,
         diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
     },
     Step {
         title: "A cluster of three nodes and the namespaces of three teams are declared",
-        why: "Who may do what, and how many must approve, stands in manifests.",
+        why: "Roles and the number of required approvals are declared in manifests.",
         run: install::apply_samples,
         diagnostics: &[CLUSTER_STATUS, NODE_LOGS, OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
     },
     Step {
         title: "ada applies a ConfigSet; bob approves, and its keys go live together",
-        why: "Values live in a manifest. Each edit of it, a revert included, becomes one reviewed request.",
+        why: "Values live in a manifest. Each edit, including a revert, becomes one reviewed request.",
         run: config_set::publish,
         diagnostics: &[CONFIG_SETS, REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
     },
     Step {
-        title: "ada asks for a change, and cannot approve it herself",
-        why: "Four eyes, always: there is no flag and no role that lifts this.",
+        title: "ada submits a change, and cannot approve it herself",
+        why: "Nobody can approve their own request; no flag or role overrides this.",
         run: people::submit,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS],
     },
     Step {
-        title: "cleo may ask but not approve; bob may, and it is published",
-        why: "Whoever approves has read exactly what goes live. The Raft log counts, publishes, and is the record.",
+        title: "cleo may submit but not approve; bob approves, and the change is published",
+        why: "An approval covers exactly the content that goes live. Approvals and the publication are recorded in the Raft log.",
         run: people::approve,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
     },
     Step {
-        title: "The same with nothing but kubectl",
-        why: "A request is an object, and its status is an inbox for reviews. The plugin only makes it pleasant.",
+        title: "The same workflow with plain kubectl",
+        why: "A request is a Kubernetes object, and reviews are added to its status. The plugin is only a convenience.",
         run: publish::publish_with_kubectl,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, ADMISSION_LOGS, NODE_LOGS],
     },
     Step {
-        title: "That was a mistake: back to the version before",
-        why: "Every version is kept. Going back is a change like any other, with four eyes on it.",
+        title: "The change is rolled back to the previous version",
+        why: "Every version is kept. A rollback needs approval like any other change.",
         run: people::roll_back,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
-        title: "Teams inherit what holds for all, and may differ",
-        why: "The nearest value wins, and each says where it comes from.",
+        title: "Teams inherit shared values, and can override them",
+        why: "The value in the nearest namespace wins, and the output shows where each one comes from.",
         run: teams::inherit,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
     },
@@ -247,53 +249,54 @@ pub const DEMO_STEPS: &[Step] = &[
     },
     Step {
         title: "The leader's pod is deleted; the value is still read",
-        why: "The other nodes go on serving what they have applied while they elect a leader.",
+        why: "The other nodes keep serving their local state while they elect a new leader.",
         run: failover::delete_leader,
         diagnostics: &[CLUSTER_STATUS, NODE_LOGS, READER_LOGS],
     },
     Step {
-        title: "Operator, admission and the API server go away and come back; every read is answered",
-        why: "Nodes need none of them to serve. Clusters, requests and the key that signs stamps are found again.",
+        title: "Operator, admission and the API server go down and come back; every read succeeds",
+        why: "Nodes serve reads without them. Clusters, requests and the stamp signing key survive the reinstall.",
         run: outage::uninstall_and_reinstall,
         diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, READER_LOGS, PODS, EVENTS],
     },
     Step {
-        title: "The next change goes live, and the audit trail tells it all",
-        why: "One event for each step, chained by hashes, which are computed anew on this machine.",
+        title: "The next change goes live, and the audit trail is verified",
+        why: "Each action has an audit event. The events form a hash chain, which the plugin verifies on this machine.",
         run: people::audit,
         diagnostics: &[REQUESTS, CLUSTER_STATUS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
-        title: "An approved value crashes the canary, and is undone with nobody acting",
+        title: "An approved value crashes the canary, and is undone automatically",
         why: "bob approves the change together with its undo. The main Deployment keeps the old values until the canary has passed.",
         run: rollout::crash_canary,
         diagnostics: &[ROLLOUT_STATUS, CONFIG_SETS, OPERATOR_LOGS, PODS],
     },
 ];
 
-/// How many steps it takes until a cluster serves.
+/// Number of leading steps after which a Confman cluster is serving.
 const SETUP_STEPS: usize = 3;
 
-/// Plays the whole story on a Kubernetes that is up.
+/// Runs the whole demo on a running Kubernetes cluster.
 ///
 /// # Errors
-/// At the first step that fails, after saying what to look at.
+/// At the first step that fails, after printing diagnostics.
 pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
     run_in_new_context(console, kubernetes, DEMO_STEPS)
 }
 
-/// Plays it until a cluster serves, for a test that goes on by itself.
+/// Runs only the setup steps, for tests that continue on their own with a serving cluster.
 ///
 /// # Errors
-/// As [`play`].
+/// As [`run_demo`].
 pub fn run_setup<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
     run_in_new_context(console, kubernetes, &DEMO_STEPS[..SETUP_STEPS])
 }
 
-/// Plays the whole story on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE_STEPS`] goes on from there.
+/// Runs the whole demo on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE_STEPS`]
+/// continues from there.
 ///
 /// # Errors
-/// As [`play`].
+/// As [`run_demo`].
 pub fn run_demo_on_release<'a>(
     console: &'a Console,
     kubernetes: &'a Kubernetes,
@@ -316,10 +319,10 @@ fn run_in_new_context<'a>(
 }
 
 impl DemoContext<'_> {
-    /// Plays `steps`, each of which finds what those before it have left.
+    /// Runs `steps` in order; each builds on the state that the previous ones left.
     ///
     /// # Errors
-    /// At the first step that fails, after saying what to look at.
+    /// At the first step that fails, after printing diagnostics.
     pub fn run_steps(&mut self, steps: &[Step]) -> anyhow::Result<()> {
         let console = self.console;
         for (index, step) in steps.iter().enumerate() {
@@ -338,7 +341,7 @@ impl DemoContext<'_> {
         Ok(())
     }
 
-    /// Runs the commands that tell most about a failed step, and shows them for the person to go on.
+    /// Runs the diagnostic commands of a failed step, and shows them with their output.
     fn print_diagnostics(&self, step: &Step) {
         self.console.note("\nWhat to look at:");
         for command in step.diagnostics {
@@ -357,23 +360,23 @@ fn last_lines(text: &str, count: usize) -> String {
     lines[lines.len().saturating_sub(count)..].join("\n")
 }
 
-/// Tells how to look around in what the story has left running.
+/// Prints commands for exploring the cluster that the demo leaves running.
 pub fn print_next_steps(console: &Console) {
     console.title("Everything is still running. Try it yourself:");
     console.note(
-        "make demo-shell                                            a shell that knows this Kubernetes; in it:\n\
-         kubectl confman status                                     how the cluster does, and what waits\n\
+        "make demo-shell                                            open a shell for this cluster, then run:\n\
+         kubectl confman status                                     cluster health and pending requests\n\
          kubectl confman whoami --context ada                       her subject and roles\n\
          kubectl edit configset payments --context ada              change several values in one request\n\
-         kubectl confman approve --context bob                      read it, and let it go live\n\
+         kubectl confman approve --context bob                      review the request and approve it\n\
          kubectl get configsets                                     whether the live values equal the manifest\n\
-         kubectl confman submit payments/limit 10 --context ada     ask for a change of one key\n\
+         kubectl confman submit payments/limit 10 --context ada     submit a change of one key\n\
          kubectl confman watch teams                                see changes as they happen\n\
          \n\
-         Try to cheat: approve as ada, or edit a PublishRequest.\n\
+         Try to bypass review: approve as ada, or edit a PublishRequest.\n\
          make demo-down                                             removes everything",
     );
 }
 
-/// The longest that Kubernetes and Confman may take for one step on two busy cores.
+/// How long Kubernetes and Confman may take for one step on two busy cores.
 const STEP_TIMEOUT: Duration = Duration::from_mins(5);

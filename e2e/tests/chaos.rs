@@ -1,12 +1,13 @@
-//! Clusters of real nodes keep their promises while everything around them fails. Longer: `make chaos`, `make power-cuts`.
+//! Short chaos runs: clusters of real nodes must keep their guarantees under faults. Longer runs: `make chaos`,
+//! `make power-cuts`.
 
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
-/// One run at a time: they measure how long things take.
+/// Serialises the runs, because they depend on timing.
 static RUN_LOCK: Mutex<()> = Mutex::new(());
 
-/// Runs the program, which judges by itself; what it says is shown where it fails.
+/// Runs the `chaos` binary, which does its own checking, and shows its output on failure.
 fn run_chaos(arguments: &[&str]) {
     let _guard = RUN_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let output = Command::new(env!("CARGO_BIN_EXE_chaos")).args(arguments).output();

@@ -1,4 +1,8 @@
-//! Who calls and what they may read.
+//! Authentication of callers, and authorization of reads.
+//!
+//! `authenticator` is the entry point: it turns a `Credential` (API key, bearer token or client certificate) into an
+//! `AuthenticatedCaller`. `access` then checks that caller's roles. The state machine authorizes writes when it applies
+//! them.
 
 pub mod access;
 pub mod api_keys;

@@ -27,14 +27,14 @@ impl MemoryBudget {
     /// A larger limit does not make a node faster.
     const MAX: usize = 8192 * MIB;
 
-    /// For a limit of so many bytes.
+    /// Creates a budget for `limit` bytes, clamped to the supported range.
     pub fn new(limit: u64) -> Self {
         Self {
             limit: usize::try_from(limit).unwrap_or(usize::MAX).clamp(Self::MIN, Self::MAX),
         }
     }
 
-    /// For the memory limit of this process's cgroup; the default without one.
+    /// Uses the memory limit of this process's cgroup, or the default if there is none.
     pub fn detect() -> Self {
         let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
         cgroup_limit(&cgroups, Path::new("/sys/fs/cgroup")).map_or_else(Self::default, Self::new)
@@ -45,22 +45,23 @@ impl MemoryBudget {
         self.limit
     }
 
-    /// Bytes of request bodies in flight, and as many again of writes that followers forward.
+    /// Bytes allowed for request bodies in flight. Writes forwarded by followers get the same amount again.
     pub const fn bodies(self) -> usize {
         self.limit / 64
     }
 
-    /// Bytes of rendered views.
+    /// Capacity of the rendered view cache, in bytes.
     pub const fn views(self) -> usize {
         self.limit / 16
     }
 
-    /// The default for concurrent streams and long polls. A long poll with its connection takes up to 50 KiB.
+    /// The default limit on concurrent streams and long polls. A long poll with its connection takes up to 50 KiB.
     pub fn watches(self) -> usize {
         limits::WATCHES.value.min(self.limit / (64 << 10))
     }
 
-    /// The sizes of the store. Write buffers only shrink: larger ones would lengthen the replay after a crash.
+    /// The store's cache and buffer sizes. Write buffers never exceed their default, because larger ones would lengthen
+    /// the replay after a crash.
     pub fn store(self) -> confman_store::Options {
         let default = confman_store::Options::default();
         confman_store::Options {
@@ -73,10 +74,10 @@ impl MemoryBudget {
     }
 }
 
-/// The lowest limit of the cgroup that `cgroups` (`/proc/self/cgroup`) names and of its ancestors. In a container the mount's
-/// root is the container's own cgroup, whatever path is named.
+/// Returns the lowest memory limit of the cgroup named in `cgroups` (`/proc/self/cgroup`) and its ancestors. Inside a
+/// container, the mount's root is the container's own cgroup, regardless of the path named.
 fn cgroup_limit(cgroups: &str, mount: &Path) -> Option<u64> {
-    /// Version 1 writes "no limit" as a number just below 2^63.
+    /// cgroup v1 represents "no limit" as a number just below 2^63.
     const UNLIMITED: u64 = 1 << 62;
     let files = cgroups.lines().filter_map(|line| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;

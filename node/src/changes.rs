@@ -1,4 +1,4 @@
-//! The effective values before and after a request, for reviewers and webhooks.
+//! Computes the effective values before and after a publish request, for reviewers and webhooks.
 
 use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
 use confman_core::effect::{Effect, KeyEffect, Origin};
@@ -9,7 +9,7 @@ use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
-/// One key of a request, as its own namespace sees it.
+/// The effective value of one key before and after a request.
 pub(crate) struct KeyDiff<'r> {
     pub(crate) key: &'r ConfigKey,
     pub(crate) before: Option<EffectiveValue>,
@@ -21,7 +21,7 @@ impl KeyDiff<'_> {
         self.before.iter().chain(&self.after)
     }
 
-    /// True if one side is a secret. Both are masked then: the old value says much about the new one.
+    /// Returns `true` if either side is a secret. Both are then masked, because the old value hints at the new one.
     pub(crate) fn is_secret(&self) -> bool {
         self.sides().any(|side| side.is_secret)
     }
@@ -48,8 +48,10 @@ impl KeyDiff<'_> {
     }
 }
 
-/// The result of one `change` of `request`. With the `effect` of an open request, an override is compared with what is inherited
-/// now. A deletion always shows the value recorded at submission, since no other can be published.
+/// Returns the diff for one `change` of `request`, in the request's own namespace.
+///
+/// Given the `effect` of an open request, an override is compared with the currently inherited value. A deletion always
+/// shows the inherited value recorded at submission, since no other can be published.
 pub(crate) fn diff_for_request<'r>(
     state: &SnapshotView<'_>,
     request: &'r PublishRequest,
@@ -84,7 +86,7 @@ pub(crate) fn diff_for_request<'r>(
     Ok(KeyDiff { key, before, after }.mask_if(change.is_hidden()))
 }
 
-/// The result of a `change` in any view. `new` is the value that the request writes to that key, if any.
+/// Returns the diff for a `change` in any affected view. `new` is the value that the request writes to the key, if any.
 pub(crate) fn diff_for_effect<'r>(
     state: &SnapshotView<'_>,
     change: &'r KeyEffect,

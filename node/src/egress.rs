@@ -24,20 +24,21 @@ const PASSWORD_VAR: &str = "CONFMAN_EGRESS_PROXY_PASSWORD";
 const NO_PROXY_VAR: &str = "CONFMAN_EGRESS_NO_PROXY";
 const WEBHOOK_HOSTS_VAR: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
 
-/// What a proxy cannot reach on the node's behalf: this machine, the clouds' credential endpoints, and Services.
+/// Destinations that a proxy cannot reach on the node's behalf: localhost, cloud metadata endpoints and Kubernetes
+/// Services.
 const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
                              metadata.google.internal,.svc,.cluster.local";
 
-/// Why the proxy settings cannot be used. Never repeats the URL, which may hold a password.
+/// Why the proxy settings are invalid. Messages omit the URL, which may contain a password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EgressError {
-    /// Not `http://HOST:PORT`.
+    /// The proxy URL is not `http://HOST:PORT`.
     #[error("{URL_VAR} must be a URL like http://proxy.example.com:3128")]
     Url,
-    /// A password alone.
+    /// A password is set without a user name.
     #[error("{PASSWORD_VAR} is set, but {USERNAME_VAR} is not")]
     Username,
-    /// Not a DNS name.
+    /// A webhook host is not a DNS name.
     #[error("{WEBHOOK_HOSTS_VAR}: {0:?} is not a name like hooks.example.com or *.example.com")]
     WebhookHost(String),
 }
@@ -60,12 +61,12 @@ impl fmt::Debug for EgressProxy {
 }
 
 impl EgressProxy {
-    /// The proxy that the environment names, if any.
+    /// Reads the proxy settings from the environment. Returns `None` if no proxy is configured.
     pub fn from_env() -> Result<Option<Self>, EgressError> {
         Self::from_variables(|name| std::env::var(name).ok())
     }
 
-    /// The proxy that these variables name, if any.
+    /// Like [`Self::from_env`], but looks up each variable with `variable`.
     pub fn from_variables(variable: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, EgressError> {
         // A Secret made from a file often ends with a newline.
         let variable = |name: &str| {
@@ -87,22 +88,23 @@ impl EgressProxy {
         }))))
     }
 
-    /// Its URL with the credentials, for HTTP clients. Not for logs.
+    /// The proxy URL, including credentials. Never log it.
     pub fn url(&self) -> &str {
         self.0.url.as_str()
     }
 
-    /// What bypasses it, in the format of `NO_PROXY_VAR`.
+    /// The destinations that bypass the proxy, in `NO_PROXY_VAR` format.
     pub fn no_proxy(&self) -> &str {
         &self.0.no_proxy
     }
 
-    /// Whether connections to `authority` (`host:port`) go through it.
+    /// Whether connections to `authority` (`host:port`) go through the proxy.
     pub fn applies_to(&self, authority: &str) -> bool {
         self.intercept(authority).is_some()
     }
 
-    /// Whether the admin lets the proxy resolve this webhook host, so that the node cannot check its addresses.
+    /// Whether the proxy is configured to resolve this webhook host itself. The node then cannot check the host's
+    /// addresses.
     pub fn resolves(&self, name: &str) -> bool {
         let matches = |host: &String| {
             host.strip_prefix('*')
@@ -111,7 +113,7 @@ impl EgressProxy {
         self.0.webhook_hosts.iter().any(matches) && self.applies_to(name)
     }
 
-    /// A connection to `authority` (`host:port`), made with `CONNECT_TIMEOUT`.
+    /// Opens a `CONNECT_TIMEOUT` tunnel to `authority` (`host:port`).
     pub async fn tunnel(&self, authority: &str) -> io::Result<TcpStream> {
         let bypassed = || io::Error::other("the destination bypasses the proxy");
         let (target, proxy) = self.intercept(authority).ok_or_else(bypassed)?;
@@ -168,7 +170,7 @@ pub(crate) mod tests {
         })
     }
 
-    /// A proxy that is never dialled.
+    /// Proxy settings for tests that never connect.
     pub(crate) fn proxy(no_proxy: &str, webhook_hosts: &str) -> EgressProxy {
         let variables = [
             (URL_VAR, "http://proxy.test:3128"),

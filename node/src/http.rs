@@ -1,4 +1,8 @@
-//! The HTTP side of a node: one route table (in the contract), one entrance for every request, one handler a route.
+//! The node's HTTP API.
+//!
+//! `router` matches each request against the route table in `confman-api`, runs the `middleware` and calls its handler
+//! in `routes`. Handlers parse input with `extract`, reach the rest of the node through `App`, and encode output with
+//! `response`.
 
 pub mod extract;
 mod gauges;
@@ -42,7 +46,7 @@ use crate::tasks::rotation::Rotation;
 use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 
-// Paths of 0.1.0.
+// Module paths released in 0.1.0.
 pub use crate::compat::http::*;
 #[doc(hidden)]
 pub use {
@@ -56,59 +60,59 @@ pub use {
     confman_api::target,
 };
 
-/// What handlers need of the node.
+/// The node's components and limits, shared by all handlers.
 pub struct App {
     /// The read path.
     pub reader: Reader,
-    /// What has changed, for those who watch.
+    /// The change feed for watches and long polls.
     pub feed: Feed,
     /// The write path.
     pub proposer: Proposer,
-    /// Bootstrap.
+    /// Initialises a new cluster.
     pub bootstrap: Bootstrap,
-    /// The Raft, for its status only.
+    /// The Raft handle; only for reading its status.
     pub raft: Raft,
-    /// Schemas and sealing keys.
+    /// The validator, which provides schemas and encryption keys.
     pub judge: Validator,
-    /// What the members say of themselves.
+    /// Collects status reports from the cluster's members.
     pub reporter: Reporter,
-    /// Who is a member.
+    /// Adds and removes cluster members.
     pub membership: MembershipManager,
-    /// Backups of the cluster.
+    /// Takes and lists backups.
     pub backups: Backups,
-    /// Room on the volume.
+    /// Free space on the data volume.
     pub room: DiskSpace,
-    /// Sizes for the metrics.
+    /// Storage sizes, for metrics.
     pub stats: StoreStats,
-    /// Who is let in.
     pub authenticator: Arc<Authenticator>,
-    /// What is due for rotation.
+    /// Tracks values that are due for rotation.
     pub rotation: Rotation,
-    /// Counters.
     pub metrics: Metrics,
-    /// Requests that may be at work at once on the public port.
+    /// Limits concurrent requests on the public port.
     pub public_places: Arc<ConcurrencyLimiter>,
-    /// The same of the internal port, so that clients never keep the operator out.
+    /// Limits concurrent requests on the internal port. Separate, so that clients cannot starve the operator.
     pub internal_places: Arc<ConcurrencyLimiter>,
-    /// Bytes of large bodies that may be in memory at once, by who sends them.
+    /// The memory budget for large request bodies, in bytes, shared fairly between principals.
     pub bodies: Shares<Principal>,
     /// Rendered effective views.
     pub views: ViewCache,
-    /// Exports and verifications of the audit that may read at once.
+    /// Limits concurrent audit exports and verifications.
     pub audit_walks: Arc<Semaphore>,
-    /// Files that may be parsed at once.
+    /// Limits concurrent parsing of configuration files.
     pub parses: Arc<Semaphore>,
-    /// Set in dev mode only.
+    /// The console's sample logins; set only in dev mode.
     pub sample_users: OnceLock<routes::console::SampleUsers>,
     /// When the node started.
     pub started: Instant,
-    /// Set when the node begins to stop: it is not ready any more.
+    /// Cancelled when shutdown begins, which makes the node report not ready.
     pub stopping: tokio_util::sync::CancellationToken,
 }
 
 impl App {
-    /// Waits until the local state is as fresh as `call` asks. For an index that may never come waits only who may read
-    /// by all that is committed now; whoever may not is let through to be refused by the handler.
+    /// Waits until the local state meets the request's `consistency` and `maxAge`.
+    ///
+    /// Only authorized callers may wait for a future index. If `may_read` fails even on the latest committed state,
+    /// this returns without waiting, and the handler rejects the request.
     pub(crate) async fn wait_for_consistency(
         &self,
         ctx: &RequestContext,
@@ -127,7 +131,7 @@ impl App {
                 .is_some_and(|applied| applied.index >= index)
         };
         let read_point = match requested {
-            // A role may be as new as the index is, and not be known here yet.
+            // The caller's role may have been granted by an entry that this node has not applied yet.
             Consistency::AtLeast(_) if !may_read() => {
                 let read_point = prepare(Consistency::Linearizable).await?;
                 if may_read() {
@@ -136,25 +140,26 @@ impl App {
                     Ok(read_point)
                 }
             }
-            // On the heap: reads that do not wait carry no room for it.
+            // Boxed, so that reads that do not wait keep a small future.
             Consistency::AtLeast(index) if !reached(index) => Box::pin(ctx.long_wait(prepare(requested))).await,
             Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => prepare(requested).await,
         }?;
         read_point.check_max_age(max_age).map_err(|error| read_problem(&error))
     }
 
-    /// Waits until the local state has everything that was acknowledged before this call.
+    /// Waits until the local state includes every write acknowledged before this call.
     pub(crate) async fn read_barrier(&self) -> Result<ReadPoint, Problem> {
         let read_point = self.reader.wait_for(Consistency::Linearizable).await;
         read_point.map_err(|error| read_problem(&error))
     }
 
-    /// What the schemas say about a key now.
+    /// Returns the rules that the current schemas set for a key.
     pub(crate) fn key_rules(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<KeyRules, Problem> {
         Ok(self.schemas(namespace)?.key_rules(key.as_str()))
     }
 
-    /// The schemas of a namespace that exists, if they deprecate some key. One that cannot be read keeps nobody from a value.
+    /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, so that they never block a
+    /// read.
     pub(crate) fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
         self.judge.deprecation_schemas(namespace).unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
@@ -162,7 +167,7 @@ impl App {
         })
     }
 
-    /// Every schema that holds in a namespace now.
+    /// Returns every schema that currently applies to a namespace.
     pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
         self.judge.schemas(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
@@ -173,7 +178,7 @@ impl App {
         })
     }
 
-    /// `version` as readers see it: its value as it was before it was sealed.
+    /// Returns `version` with its value decrypted.
     pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
         if let Some(value) = decrypt_value(self.judge.secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
@@ -181,7 +186,7 @@ impl App {
         Ok(version)
     }
 
-    /// Reads many rows of one state on a thread of its own: those that serve everybody else must not wait for a disk.
+    /// Runs `read` against one state snapshot on a blocking thread, so that long scans do not stall the async workers.
     pub(crate) async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&SnapshotView<'_>) -> Result<T, confman_store::ReadError> + Send + 'static,
@@ -192,7 +197,7 @@ impl App {
     }
 }
 
-/// Opens the value of `version`, if it is sealed.
+/// Returns `version` with its value decrypted, if it was encrypted.
 pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result<Version, Problem> {
     if let Some(value) = decrypt_value(secrets, &version)? {
         version.value = Some(value);
@@ -200,7 +205,7 @@ pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result
     Ok(version)
 }
 
-/// The value of `version` as it was before it was sealed; none if it is not.
+/// Returns the plaintext of the version's value, or `None` if it is not encrypted.
 fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>, Problem> {
     let Some(encrypted) = version.value.as_ref().filter(|value| value.is_sealed()) else {
         return Ok(None);
@@ -215,11 +220,10 @@ fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigVa
     })
 }
 
-/// Does what takes long on a thread of its own.
+/// Runs `work` on tokio's blocking pool, and maps a panic to a 500.
 pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
     let result = tokio::task::spawn_blocking(work).await;
     result.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))
 }
 
-/// The handlers' shared view of the node.
 pub type SharedApp = Arc<App>;

@@ -1,13 +1,14 @@
-//! One node of a Confman cluster: Raft between nodes, HTTP towards clients and the operator.
+//! The Confman server. Nodes replicate configuration through Raft, and serve it over HTTP to clients and the operator.
 //!
-//! Imports point down: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], then [`auth`], [`secrets`] and [`net`], then
-//! [`telemetry`], [`egress`], [`budget`], [`shares`] and [`time`].
-//! [`raft::propose`] is the one write path and [`raft::read`] the one read path.
-//! Rules are in `confman-core`, storage in `confman-store`, the HTTP contract in `confman-api`.
+//! [`raft::propose`] is the only write path and [`raft::read`] the only read path. The governance rules are in
+//! `confman-core`, storage is in `confman-store`, and the HTTP contract is in `confman-api`.
+//!
+//! Each module imports only those after it: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], then [`auth`],
+//! [`secrets`] and [`net`], then [`telemetry`], [`egress`], [`budget`], [`shares`] and [`time`].
 
 #![allow(
     clippy::result_large_err,
-    reason = "a problem ends its request; boxing it would cost every handler more than the copy costs"
+    reason = "a `Problem` is returned at most once per request, so boxing it in every handler is not worth it"
 )]
 
 #[doc(hidden)]
@@ -28,7 +29,7 @@ pub mod tasks;
 pub mod telemetry;
 pub mod time;
 
-// Paths of 0.1.0.
+// Module paths released in 0.1.0.
 #[doc(hidden)]
 pub use {
     cli::{args, audit, dev, healthcheck, keys, recover, run},

@@ -1,4 +1,4 @@
-//! The program of one node; see `confman-node --help`.
+//! The `confman-node` binary; see `confman-node --help`.
 
 use std::process::ExitCode;
 
@@ -6,7 +6,7 @@ use clap::Parser as _;
 use confman_node::cli::args::{Args, Command};
 use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
 
-/// Also for the databases, which are C++. Requests make and drop buffers of many sizes; the allocator of the C library takes longer.
+/// Faster than the C library's allocator for the many buffer sizes that requests use. The C++ databases use it too.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

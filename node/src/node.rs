@@ -1,4 +1,4 @@
-//! The composition root: opens the store, starts Raft and the ports, and stops them in the right order.
+//! The composition root: opens the store, starts Raft and the listeners, and stops them in the right order.
 
 mod authentication;
 mod background;
@@ -23,21 +23,21 @@ use crate::raft::{Raft, leader_transfer};
 pub use error::StartError;
 pub use options::{ApiKeySource, NodeOptions};
 
-/// Longest time that open requests may take once the node stops.
+/// How long in-flight requests may take to finish during shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longest wait for tasks that have been told to stop.
+/// How long background tasks may take to stop once cancelled.
 const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Where a running node listens.
+/// The addresses that a running node is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
-    /// Clients.
+    /// The public API.
     pub http: SocketAddr,
-    /// The operator.
+    /// The operator's API, if enabled.
     pub internal: Option<SocketAddr>,
-    /// Peers.
+    /// Raft traffic.
     pub peer: SocketAddr,
-    /// Prometheus.
+    /// Prometheus metrics.
     pub metrics: SocketAddr,
 }
 
@@ -52,7 +52,7 @@ pub struct Node {
     background: TaskGroup,
 }
 
-/// Tasks that stop together.
+/// Tasks that are cancelled and awaited together.
 #[derive(Clone, Default)]
 struct TaskGroup {
     tracker: TaskTracker,
@@ -60,7 +60,7 @@ struct TaskGroup {
 }
 
 impl TaskGroup {
-    /// Tells them to stop and waits up to `limit`.
+    /// Cancels the tasks and waits up to `limit` for them to finish.
     async fn stop(&self, limit: Duration) {
         self.stop.cancel();
         self.tracker.close();
@@ -71,24 +71,23 @@ impl TaskGroup {
 }
 
 impl Node {
-    /// Opens the store and starts to serve.
+    /// Opens the store, starts Raft and begins serving.
     pub async fn start(options: NodeOptions) -> Result<Self, StartError> {
         start::start(options).await
     }
 
-    /// Where it listens.
     pub fn addresses(&self) -> Addresses {
         self.addresses
     }
 
-    /// The parts that handlers use.
+    /// The components shared with the HTTP handlers.
     pub fn app(&self) -> &SharedApp {
         &self.app
     }
 
-    /// Returns the reason once the node cannot go on: its storage failed, or its Raft stopped by itself.
+    /// Completes with the reason if the storage fails or Raft stops unexpectedly.
     pub async fn failed(&self) -> String {
-        // Not the other metrics, which change several times with each write: that would wake a thread as often.
+        // Watch the server metrics; the full metrics change several times per write and would wake this task as often.
         let mut metrics = self.raft.server_metrics();
         let stopped = async {
             while metrics.changed().await.is_ok() {}
@@ -105,10 +104,10 @@ impl Node {
         reason
     }
 
-    /// Stops in order: not ready any more, leadership handed over, requests drained, Raft stopped, store closed.
+    /// Shuts down in order: report not ready, transfer leadership, drain requests, stop Raft, close the store.
     pub async fn stop(self) {
         self.app.stopping.cancel();
-        // Without a successor it stops all the same.
+        // Shutdown continues even if there is no successor.
         leader_transfer::transfer_leadership(&self.raft, |_| true).await;
         self.clients.stop(DRAIN_TIMEOUT).await;
         if let Err(error) = self.raft.shutdown().await {

@@ -1,4 +1,8 @@
-//! Raft between nodes: the write and read paths, network, server, bootstrap, membership, snapshots, handover.
+//! The node's Raft layer, built on openraft.
+//!
+//! `propose` is the write path: it validates a command (`validate`) and appends it on the leader, or sends it there
+//! (`forward`). `read` is the read path. `network` and `server` carry Raft's RPCs between peers. The other modules
+//! manage the cluster: bootstrap, membership, leadership transfer, snapshots, upgrades and safety checks.
 
 pub mod bootstrap;
 pub mod call_error;
@@ -31,7 +35,7 @@ pub use confman_replication::settings;
 pub use confman_replication::settings::{RaftTiming, SettingsError, config};
 use confman_store::{StateMachine, TypeConfig};
 
-/// Generated clients and servers of the peers' service.
+/// Generated gRPC clients and servers of the peer services.
 #[allow(
     clippy::all,
     clippy::pedantic,
@@ -43,5 +47,5 @@ pub mod service {
     include!(concat!(env!("OUT_DIR"), "/confman.v1.Bootstrap.rs"));
 }
 
-/// Our Raft: openraft over the store's state machine.
+/// openraft with the store's types and state machine.
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;

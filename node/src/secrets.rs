@@ -1,8 +1,8 @@
-//! Seals the values of encrypted keys before they enter the log, opens them for readers, and gives secrets digests that
-//! nobody can guess a value by.
+//! Encryption of secret values. Values are encrypted before they enter the Raft log and decrypted on read. Secrets get
+//! keyed (HMAC) digests, so that a digest cannot be used to guess the value.
 //!
-//! Envelope of a sealed value: 12 bytes of nonce, the AES-256-GCM ciphertext, 16 bytes of tag. The place of the value
-//! (namespace and key) and its type are authenticated with it, so that an envelope moved elsewhere does not open.
+//! The envelope is a 12-byte nonce, the AES-256-GCM ciphertext and a 16-byte tag. The value's namespace, key and type
+//! are authenticated as associated data, so an envelope copied elsewhere fails to decrypt.
 
 mod reload;
 
@@ -22,54 +22,51 @@ use ring::hmac;
 pub use self::reload::Voters;
 pub use crate::compat::secrets::*;
 
-/// Most keys in the file: the one that seals, and those that only open.
+/// Maximum number of keys in the file, counting the current key and those kept only for decryption.
 const MAX_KEYS: usize = 16;
-/// Largest file in bytes.
 const MAX_FILE_BYTES: u64 = 64 * 1024;
 
-/// Why the file of sealing keys cannot be used. Never says anything of a key.
+/// An error loading the encryption key file. Messages never contain key material.
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
-    /// It cannot be read.
     #[error("the sealing keys cannot be read from {path}")]
     Read {
-        /// Where.
         path: String,
-        /// Why.
         #[source]
         source: std::io::Error,
     },
-    /// A line is no key.
+    /// A line is not a valid `NAME:BASE64` entry.
     #[error(
         "line {line} of the sealing keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
     )]
     Line {
-        /// Which, from 1.
+        /// 1-based line number.
         line: usize,
     },
-    /// Nothing in it, too much, or a name twice.
+    /// The file is empty, too large, has too many keys or repeats a name.
     #[error("the sealing keys must be 1 to {MAX_KEYS} lines with different names")]
     Count,
 }
 
-/// Why a value cannot be sealed or opened.
+/// An error encrypting or decrypting a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
-    /// The node has no key.
+    /// No encryption keys are loaded.
     #[error(
         "the nodes have no sealing key: name the Secret with the existing keys in spec.encryptionKeySecretRef of the ConfmanCluster, or \
          start them with --sealing-keys"
     )]
     NoKey,
-    /// The key that sealed it is not in the file any more.
+    /// The key that encrypted the value is no longer in the key file.
     #[error("the key that encrypted this value is not among the sealing keys: add its line to their file again")]
     UnknownKey,
-    /// Another key has the name of the one that sealed it; or the envelope is damaged, or was sealed for another place.
+    /// Authentication failed: the envelope is corrupt, belongs to another config key, or was encrypted with a different
+    /// key of the same name.
     #[error(
         "cannot decrypt the value: it was encrypted with a different sealing key of the same name, or it is damaged"
     )]
     Damaged,
-    /// The operating system gives no random numbers.
+    /// The operating system's random number generator failed.
     #[error("there is no randomness")]
     NoRandomness,
 }
@@ -79,33 +76,31 @@ struct EncryptionKey {
     digest_key: hmac::Key,
 }
 
-/// The sealing keys of a node, as its file has them now; all nodes have the same. Cheap to clone.
+/// The node's encryption keys, reloaded when their file changes. All nodes use the same keys. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Secrets {
     keys: Arc<ArcSwapOption<EncryptionKeySet>>,
 }
 
 struct EncryptionKeySet {
-    /// In the order of the file; at least one.
+    /// In file order; never empty.
     names: Vec<String>,
-    /// Name of the key that seals.
+    /// Name of the key used for encryption.
     current: String,
     by_name: BTreeMap<String, EncryptionKey>,
-    /// Digest of the file.
+    /// Digest of the file's contents.
     fingerprint: Digest,
 }
 
-/// Where a value stands.
+/// The namespace and key of a value, to which its ciphertext is bound.
 #[derive(Clone, Copy)]
 pub struct KeyPath<'a> {
-    /// Namespace of the key.
     pub namespace: &'a NamespacePath,
-    /// The key.
     pub key: &'a ConfigKey,
 }
 
 impl EncryptionKeySet {
-    /// Reads `path`: lines of `NAME:BASE64`, the first seals, all open.
+    /// Reads a file of `NAME:BASE64` lines. The first key encrypts; all of them decrypt.
     fn read(path: &Path) -> Result<Self, KeysError> {
         let failed = |source| KeysError::Read {
             path: path.display().to_string(),
@@ -117,7 +112,6 @@ impl EncryptionKeySet {
         Self::parse(&std::fs::read_to_string(path).map_err(failed)?)
     }
 
-    /// Parses the text of such a file.
     fn parse(text: &str) -> Result<Self, KeysError> {
         let (mut names, mut by_name) = (Vec::new(), BTreeMap::new());
         for (index, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
@@ -143,17 +137,17 @@ impl EncryptionKeySet {
 }
 
 impl Secrets {
-    /// Name of the key that seals now; none without keys.
+    /// Name of the key used for encryption, or `None` if no keys are loaded.
     pub fn current_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
     }
 
-    /// Changes whenever the keys do.
+    /// A digest that changes whenever the key file does.
     pub(crate) fn fingerprint(&self) -> Option<Digest> {
         self.keys.load().as_ref().map(|keys| keys.fingerprint)
     }
 
-    /// Names of all keys that open, in the order of the file.
+    /// Names of all keys available for decryption, in file order.
     pub fn names(&self) -> Vec<String> {
         self.keys
             .load()
@@ -165,7 +159,7 @@ impl Secrets {
         self.keys.load_full().ok_or(SecretError::NoKey)
     }
 
-    /// `value` sealed under the current key. References stay as they are.
+    /// Encrypts `value` with the current key. Secret references and already encrypted values are returned unchanged.
     pub fn encrypt(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.is_sealed() {
             return Ok(value);
@@ -186,7 +180,7 @@ impl Secrets {
             .map_err(|_| SecretError::Damaged)
     }
 
-    /// `value` with a digest under the current key, for keys that are sensitive and not encrypted.
+    /// Gives `value` an HMAC digest under the current key, for values that are sensitive but not encrypted.
     pub fn key_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.protection().is_some() {
             return Ok(value);
@@ -197,7 +191,7 @@ impl Secrets {
         value.with_keyed_digest(name, digest).map_err(|_| SecretError::Damaged)
     }
 
-    /// The plain value; one that is not sealed as it is.
+    /// Decrypts `value`. Unencrypted values are returned unchanged.
     pub fn decrypt(&self, key_path: KeyPath<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> {
         let Some(protection) = value.protection().filter(|protection| protection.is_sealed) else {
             return Ok(value.clone());
@@ -225,7 +219,7 @@ fn parse_line(line: &str) -> Option<(String, EncryptionKey)> {
         return None;
     }
     let key = STANDARD.decode(text).ok()?;
-    // Two uses, two keys: one that seals never makes digests.
+    // Derive a separate digest key, so that the encryption key is never used for two purposes.
     let derived = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), b"confman.io/digest-key/v1");
     Some((
         name.to_owned(),

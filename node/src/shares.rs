@@ -1,7 +1,7 @@
-//! Something that there is only so much of, shared between those who want it: each may have as much as they leave free.
+//! A weighted semaphore that divides a limited resource fairly: a holder may own at most as much as is still free.
 //!
-//! Who is alone gets half. So whoever takes all they can get leaves room for others, and so do those others; a limit for each
-//! would have to be low for that, too low for many clients behind one address. (Choudhury and Hahne, "Dynamic queue length
+//! A lone holder gets half, so greedy holders always leave capacity for others. A fixed per-holder limit with the same
+//! guarantee would be too low for many clients behind one address. (Choudhury and Hahne, "Dynamic queue length
 //! thresholds for shared-memory packet switches", 1998.)
 
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// What is shared between `K`s. Cheap to clone.
+/// A pool of capacity, divided between holders identified by `K`. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Shares<K: Ord>(Arc<Mutex<Usage<K>>>, Arc<Notify>);
 
@@ -19,22 +19,22 @@ struct Usage<K: Ord> {
     total: usize,
     free: usize,
     by_holder: BTreeMap<K, usize>,
-    /// Those of one holder wait in order; only the first one competes with other holders.
+    /// FIFO queue of waiters per holder. Only the head of each queue competes with other holders.
     queues: BTreeMap<K, Arc<tokio::sync::Mutex<()>>>,
 }
 
-/// How much one holder may have.
+/// The limit on the total that one holder may own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Quota {
-    /// As much as they leave free.
+    /// At most the capacity that is currently free.
     Fair,
-    /// Up to this much.
+    /// A fixed limit.
     AtMost(usize),
-    /// Whatever is free, for a holder that stands for many.
+    /// No per-holder limit, for a holder that represents many clients.
     Unlimited,
 }
 
-/// A part of it, free again when it is dropped.
+/// Capacity taken from a `Shares` pool, released on drop.
 #[derive(Debug)]
 pub struct Share<K: Ord> {
     pool: Shares<K>,
@@ -43,7 +43,6 @@ pub struct Share<K: Ord> {
 }
 
 impl<K: Ord + Clone> Shares<K> {
-    /// `all` of it is free.
     pub fn new(total: usize) -> Self {
         let usage = Usage {
             total,
@@ -54,12 +53,12 @@ impl<K: Ord + Clone> Shares<K> {
         Self(Arc::new(Mutex::new(usage)), Arc::default())
     }
 
-    /// `amount` of it for `holder`; none if they would have more than is free.
+    /// Takes `amount` for `holder`, or returns `None` if the holder would then own more than is currently free.
     pub fn take(&self, holder: K, amount: usize) -> Option<Share<K>> {
         self.take_within(Quota::Fair, holder, amount)
     }
 
-    /// As [`Self::take`], waiting until others have returned enough.
+    /// Like [`Self::take`], but waits until enough capacity is released.
     pub async fn take_when_free(&self, holder: K, amount: usize) -> Share<K> {
         let queue = {
             let queues = &mut self.0.lock().queues;
@@ -76,12 +75,11 @@ impl<K: Ord + Clone> Shares<K> {
         }
     }
 
-    /// How much there is.
     pub fn total(&self) -> usize {
         self.0.lock().total
     }
 
-    /// `amount` of it for `holder`, if it is free and within `quota`.
+    /// Takes `amount` for `holder`, or returns `None` if it is unavailable or would exceed `quota`.
     pub fn take_within(&self, quota: Quota, holder: K, amount: usize) -> Option<Share<K>> {
         let mut usage = self.0.lock();
         let held = usage.by_holder.get(&holder).copied().unwrap_or(0);
@@ -102,7 +100,7 @@ impl<K: Ord + Clone> Shares<K> {
         })
     }
 
-    /// How much is not free.
+    /// The capacity currently in use.
     pub fn taken(&self) -> usize {
         let usage = self.0.lock();
         usage.total - usage.free
@@ -110,7 +108,7 @@ impl<K: Ord + Clone> Shares<K> {
 }
 
 impl<K: Ord> Share<K> {
-    /// Returns what it has beyond `amount`.
+    /// Releases any capacity above `amount`.
     pub fn shrink_to(&mut self, amount: usize) {
         let released = self.amount.saturating_sub(amount);
         self.amount -= released;

@@ -1,4 +1,5 @@
-//! Background work on the replicated state: backups, webhooks, rotation reminders, scheduled publishes and the change feed.
+//! Background tasks that run on the replicated state: backups, webhook delivery, rotation reminders, scheduled
+//! publishing and the change feed for watches.
 
 pub mod backup;
 pub mod rotation;

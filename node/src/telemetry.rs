@@ -1,4 +1,4 @@
-//! Logs, metrics and traces.
+//! The node's logging, Prometheus metrics and OpenTelemetry tracing.
 
 pub mod applies;
 pub mod logs;

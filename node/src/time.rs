@@ -1,8 +1,8 @@
-//! The wall clock.
+//! Access to the wall clock.
 
 use confman_core::ids::Timestamp;
 
-/// What the clock of the machine shows, right or wrong.
+/// Returns the system time, which may be skewed and is not monotonic.
 pub fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }

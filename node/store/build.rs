@@ -2,15 +2,15 @@
 
 use std::error::Error;
 
-/// Fields that share the buffer they are decoded from.
+/// Fields generated as `Bytes`, so that they share the buffer that they are decoded from.
 const SHARED_BYTES: [&str; 3] = [
     "InlineLiveRowBody.inline",
     "EntryBody.normal",
     "SnapshotChunkBody.bytes",
 ];
-/// The command that only a build with the `next-version` feature knows.
+/// The command that exists only in builds with the `next-version` feature.
 const NEXT_COMMAND: &str = "next_put_entry";
-/// Commands that would make every proposal large.
+/// Large commands, boxed so that they do not inflate every proposal.
 const BOXED_COMMANDS: [&str; 4] = ["declare_namespace", "submit_request", "put_entry", NEXT_COMMAND];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -22,7 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     let mut config = prost_build::Config::new();
-    // A hash map would encode its entries in another order on each replica.
+    // Use `BTreeMap`: a `HashMap` would encode its entries in a different order on each replica.
     config.btree_map(["."]).bytes(SHARED_BYTES);
     for command in BOXED_COMMANDS {
         config.boxed(format!("ProposalBody.command.{command}"));

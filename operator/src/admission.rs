@@ -1,5 +1,10 @@
-//! The admission service: stamps who asked for what, and signs the stamp once it is stored. It decides nothing that the state
-//! machine would not decide again; what it refuses, it refuses early and in words.
+//! The admission service: a mutating webhook that stamps objects with their author, and an endpoint that signs stamps.
+//!
+//! 1. The webhook (`server`) validates a write and adds a stamp that carries a MAC, not yet a signature.
+//! 2. The admission policies let only the user named in the stamp store it.
+//! 3. The operator asks for a signature; `stored` reads the stamp back from the API server and signs it.
+//!
+//! The nodes' state machine repeats every decision. Admission denies a write only to fail early with a clear message.
 
 pub mod args;
 mod certificate;
@@ -43,20 +48,21 @@ pub use server::serve;
 pub use signer::Signer;
 pub use state::Admission;
 
-/// How often the stamp keys are compared with what they should be.
+/// How often the stamp keys are checked for rotation.
 const KEY_RENEWAL_INTERVAL: Duration = Duration::from_mins(10);
-/// How often certificate and webhook configuration are: while the API server does not trust us, nobody can ask or review.
+/// How often the certificate and the webhook's CA bundle are reconciled. Short, because nobody can submit or review
+/// while the API server does not trust the webhook.
 const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Where the service listens.
+/// The bound sockets of the admission service.
 pub struct Listeners {
-    /// For the API server.
+    /// Serves admission reviews and signing requests over HTTPS.
     pub webhook: TcpListener,
-    /// For probes and Prometheus.
+    /// Serves health probes and metrics.
     pub observe: TcpListener,
 }
 
-/// Runs the service until it is told to stop.
+/// Binds the listeners and runs the service until SIGTERM or SIGINT.
 pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
     let stop = crate::runtime::signal::stop_on_signal()?;
@@ -71,7 +77,7 @@ pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
     run_with_listeners(client, args, listeners, stop).await
 }
 
-/// Runs the service until `stop`. Ready only once everything that a stamp needs is there.
+/// Runs the service until `stop` is cancelled. Reports ready only once the certificate, keys and CA bundle exist.
 pub async fn run_with_listeners(
     client: Client,
     args: AdmissionArgs,
@@ -100,7 +106,7 @@ pub async fn run_with_listeners(
         metrics: metrics.clone(),
     };
     tracing::info!(key_id = signer.current_key_id(), "admission serves");
-    // Probes are answered until the last review is.
+    // Keep serving probes until the last admission review has completed.
     let finished = CancellationToken::new();
     let _finish_guard = finished.clone().drop_guard();
     tokio::spawn(telemetry::server::serve_with_drain(
@@ -116,7 +122,7 @@ pub async fn run_with_listeners(
     Ok(())
 }
 
-/// Keeps certificate, keys and webhook configuration as they should be.
+/// Periodically reconciles the serving certificate, the stamp keys and the webhook's CA bundle.
 async fn renew_credentials(
     client: Client,
     args: AdmissionArgs,

@@ -1,4 +1,5 @@
-//! X.509: the CA of a cluster, and the leaves of its nodes and of the courier. Names are in the leaves, rights in the names.
+//! Issues X.509 certificates: CAs, and leaves for the nodes, the operator's client and the admission webhook. A
+//! holder's permissions follow from the names in its leaf.
 
 use std::time::Duration;
 
@@ -9,35 +10,33 @@ use rcgen::{
     SanType,
 };
 
-/// A CA lives for ten years: it is made again only with a new cluster.
+/// A cluster's CA is never renewed, so it is valid for ten years.
 const CA_TTL: Duration = Duration::from_hours(24 * 3650);
-/// Clocks may differ by so much.
+/// Certificates are backdated by this much to tolerate clock skew.
 const MAX_CLOCK_SKEW: Duration = Duration::from_hours(1);
 
-/// Why a certificate could not be made.
+/// An error while issuing a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
-    /// The library refused a name or a key.
+    /// `rcgen` rejected a name or a key.
     #[error("make a certificate")]
     Make(#[from] rcgen::Error),
 }
 
-/// A CA with its key.
+/// A certificate authority with its private key.
 pub struct Authority {
     certificate_pem: String,
     issuer: Issuer<'static, KeyPair>,
 }
 
-/// A certificate with its key.
+/// An end-entity certificate with its private key.
 pub struct Leaf {
-    /// Certificate, PEM.
     pub certificate_pem: String,
-    /// Key, PEM.
     pub key_pem: String,
 }
 
 impl Authority {
-    /// A new CA.
+    /// Generates a self-signed CA with the common name `name`.
     pub fn new(name: &str) -> Result<Self, CertificateError> {
         let key = KeyPair::generate()?;
         let params = authority_params(name)?;
@@ -47,7 +46,7 @@ impl Authority {
         })
     }
 
-    /// A CA that was made before, under the same name.
+    /// Loads an existing CA. `name` must be the common name that it was created with.
     pub fn load(name: &str, certificate_pem: String, key_pem: &str) -> Result<Self, CertificateError> {
         Ok(Self {
             certificate_pem,
@@ -55,17 +54,15 @@ impl Authority {
         })
     }
 
-    /// Its certificate, PEM.
     pub fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }
 
-    /// Its key, PEM.
     pub fn key_pem(&self) -> String {
         self.issuer.key().serialize_pem()
     }
 
-    /// A certificate for `hosts` (names or addresses), and for a holder named by `uri`, that ends after `life`.
+    /// Issues a client and server certificate for `hosts` (DNS names or IP addresses) and an optional URI identity.
     pub fn issue_leaf(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! The command line, and the commands that wire the operator together.
+//! The command line of `confman-operator`, and its `run` and `check` subcommands.
 
 pub mod args;
 pub mod check;

@@ -1,4 +1,6 @@
-//! One controller for each kind, and one for rollouts.
+//! The controllers: one each for `ConfmanCluster`, `ConfigNamespace`, `PublishRequest` and `ConfigSet`, and one for
+//! rollouts. Each reconcile observes, plans without I/O, executes the plan and writes the status. `config_map`,
+//! `delivery` and `governance` hold logic that several controllers share.
 
 pub mod cluster;
 mod config_map;

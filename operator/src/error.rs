@@ -1,60 +1,53 @@
-//! Errors of a reconcile.
+//! The error type of reconciles, and helpers that classify and format API server errors.
 
 pub use crate::compat::in_error::*;
 use confman_api::causes;
 use confman_api::client::{BuildError, ClientError};
 
-/// Why a step of a reconcile failed; it is tried again after a delay.
+/// A failed reconcile step. The object is retried with backoff.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The API server.
+    /// A request to the API server failed.
     #[error("{doing}")]
     Kubernetes {
-        /// What was tried.
+        /// The action that failed, such as "read the `StatefulSet`".
         doing: &'static str,
-        /// Why it failed.
         source: Box<kube::Error>,
     },
-    /// A node.
+    /// A request to a node failed.
     #[error("{doing}")]
     Node {
-        /// What was tried.
+        /// The action that failed, such as "read the `StatefulSet`".
         doing: &'static str,
-        /// Why it failed.
         source: Box<ClientError>,
     },
-    /// There is no way to reach the nodes.
+    /// No client for the cluster's nodes could be built.
     #[error("reach the nodes")]
     Courier(#[from] NodeClientError),
-    /// A stamp cannot be signed for now.
+    /// Admission temporarily cannot sign a stamp.
     #[error("{message}")]
     Unsigned {
-        /// Reason of a condition.
+        /// Reason for the object's condition.
         reason: &'static str,
-        /// Its message.
+        /// Message for the object's condition.
         message: String,
     },
-    /// A certificate.
+    /// A certificate could not be issued.
     #[error("make certificates")]
     Certificate(#[from] crate::certificates::CertificateError),
-    /// A Secret of ours does not hold what it should.
+    /// An operator-managed Secret has missing or invalid contents.
     #[error("Secret {name} is damaged: {detail}")]
-    DamagedSecret {
-        /// Its name.
-        name: String,
-        /// What is wrong.
-        detail: String,
-    },
-    /// No randomness.
+    DamagedSecret { name: String, detail: String },
+    /// The system's random number generator failed.
     #[error("the system gives no randomness")]
     Randomness,
-    /// An object without what every stored object has.
+    /// An object lacks a field, or a valid value, that every stored object should have.
     #[error("the object has no {0}")]
     Incomplete(&'static str),
 }
 
 impl Error {
-    /// The API server failed while `doing`.
+    /// Returns a `map_err` adapter for an API server error that occurred while `doing` something.
     pub fn kubernetes(doing: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kubernetes {
             doing,
@@ -62,7 +55,7 @@ impl Error {
         }
     }
 
-    /// Whether it says nothing about the object, but of the API server or admission at the moment.
+    /// Whether this is a temporary failure of the API server or admission, rather than a problem with the object.
     pub fn is_outage(&self) -> bool {
         match self {
             Self::Kubernetes { doing: _, source } | Self::Courier(NodeClientError::Read(source)) => is_outage(source),
@@ -76,7 +69,7 @@ impl Error {
         }
     }
 
-    /// A node failed while `doing`.
+    /// Returns a `map_err` adapter for a node error that occurred while `doing` something.
     pub fn node(doing: &'static str) -> impl FnOnce(ClientError) -> Self {
         move |source| Self::Node {
             doing,
@@ -85,7 +78,7 @@ impl Error {
     }
 }
 
-/// Whether the API server could not be reached or had no time, or somebody else was quicker: asking again brings another answer.
+/// Whether `error` is transient: a connection failure, a conflict, throttling or a server error.
 pub fn is_outage(error: &kube::Error) -> bool {
     if let kube::Error::Api(status) = error {
         matches!(status.code, 409 | 429 | 500..)
@@ -94,23 +87,23 @@ pub fn is_outage(error: &kube::Error) -> bool {
     }
 }
 
-/// Whether RBAC said no.
+/// Whether the API server responded with 403.
 pub fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 403)
 }
 
-/// An error with its causes, as one line; of an answer of the API server only what it said.
+/// Formats `error` and its causes on one line, reducing an API server error to its message.
 pub fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
     let text = causes::with_causes(error);
     let mut causes = std::iter::successors(Some(error), |error| error.source());
     match causes.find_map(api_error_message) {
-        // The error's own text says it twice, and how it is represented.
+        // `kube::Error`'s own text repeats the message and includes a debug dump.
         Some((error, message)) => text.replace(&error.to_string(), message),
         None => text,
     }
 }
 
-/// An answer of the API server among errors, and what it says.
+/// Downcasts `error` to an API server error, and returns it with its message if that is not empty.
 fn api_error_message<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<(&'a kube::Error, &'a str)> {
     let boxed = error.downcast_ref::<Box<kube::Error>>().map(AsRef::as_ref);
     let error = error.downcast_ref().or(boxed)?;
@@ -120,7 +113,7 @@ fn api_error_message<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option
     Some((error, status.message.as_str())).filter(|(_, message)| !message.is_empty())
 }
 
-/// Why there is no courier for a cluster.
+/// Why a client for a cluster's nodes cannot be built from the Secret with the operator's client certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeClientError {
     /// The Secret cannot be read.
@@ -129,7 +122,7 @@ pub enum NodeClientError {
     /// The Secret does not exist (yet), or lacks an entry.
     #[error("Secret {0} with the operator's client certificate is missing or incomplete")]
     Missing(String),
-    /// The Secret holds something else.
+    /// The Secret's certificate or key is invalid.
     #[error("the Secret with the operator's client certificate cannot be used")]
     Build(#[from] BuildError),
 }

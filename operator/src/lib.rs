@@ -1,6 +1,14 @@
-//! The Kubernetes operator of Confman: it carries intent into the nodes and the nodes' verdict into status.
+//! The Kubernetes operator of Confman. It runs clusters, relays Kubernetes objects to their nodes, and reports the
+//! results in status.
 //!
-//! The nodes decide what is published; the operator decides how it reaches pods. A controller is observe → plan (pure) → execute → status.
+//! The nodes decide what is published: roles, approvals and schemas. The operator has rules of its own: admission
+//! attests who wrote each object and checks RBAC, and the controllers decide how a `ConfigSet` becomes requests, how
+//! published values reach pods, and when a failed rollout asks for an undo.
+//!
+//! - `admission`: the webhook, and the endpoint that signs stamps.
+//! - `controllers`: the reconcilers, each of which observes, plans without I/O, executes and writes the status.
+//! - `tasks`: background work, such as watching the clusters' change streams.
+//! - `runtime` and `node_client`: the shared context, caches and clients.
 
 pub mod admission;
 pub mod certificates;

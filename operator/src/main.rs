@@ -1,4 +1,4 @@
-//! `confman-operator`: controllers for the three kinds, and the admission service.
+//! The `confman-operator` binary, which runs the controllers or the admission service.
 
 use clap::Parser as _;
 use confman_operator::cli::args::{Args, Command};

@@ -1,24 +1,24 @@
-//! Names of the objects of a cluster, and the field manager that writes them.
+//! Names of a cluster's Kubernetes objects, cluster IDs, and the operator's field manager.
 
 pub use crate::compat::in_names::*;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
-/// Bytes of a UID.
+/// Length of a Kubernetes UID in text form.
 const UID_LEN: usize = 36;
-/// How the names of the `ConfigMap`s of a cluster end: nodes believe what is in them.
+/// Name suffixes of a cluster's own `ConfigMap`s. They are reserved, because nodes trust those contents.
 const SERVER_CA_SUFFIX: &str = "-server-ca";
 const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 
-/// Owner of every field that the operator writes.
+/// The field manager for the operator's writes.
 pub const FIELD_MANAGER: &str = "confman-operator";
 
-/// Whether a `ConfigMap` of this name may be one of a cluster, made already or not.
+/// Whether `name` could be that of a cluster's own `ConfigMap`, whether or not that cluster exists.
 pub fn is_reserved_config_map_name(name: &str) -> bool {
     name.ends_with(SERVER_CA_SUFFIX) || name.ends_with(SERVICE_ACCOUNTS_SUFFIX)
 }
 
-/// Id of `cluster` in its log: the UID of its first object, and after each recovery a number behind it.
+/// Returns the cluster ID: the UID of the cluster's original object, plus `-N` after each quorum recovery.
 pub fn cluster_id(cluster: &ConfmanCluster) -> String {
     let original = original_uid(cluster);
     let recorded = cluster.status.as_ref().and_then(|status| status.cluster_id.clone());
@@ -29,19 +29,21 @@ pub fn cluster_id(cluster: &ConfmanCluster) -> String {
         .unwrap_or(original)
 }
 
-/// Whether the status of `cluster` records that it was bootstrapped.
+/// Whether the status of `cluster` has a cluster ID, which records that it was bootstrapped.
 pub(super) fn has_recorded_id(cluster: &ConfmanCluster) -> bool {
     matches!(&cluster.status, Some(status) if status.cluster_id.is_some())
 }
 
-/// UID of the first object of `cluster`: of another one that is gone where this one has adopted what it left.
+/// Returns the UID of the object that first created the cluster: its own, or that of the deleted object that it
+/// adopted.
 pub(super) fn original_uid(cluster: &ConfmanCluster) -> String {
     let adopted = cluster.spec.adopt_cluster_id.as_deref();
     let first = adopted.map(|id| id.get(..UID_LEN).unwrap_or(id).to_owned());
     first.or_else(|| cluster.uid()).unwrap_or_default()
 }
 
-/// Which of the clusters that began with the object of this UID is the one with this `id`; none if it is another's.
+/// Returns 1 if `id` is `uid`, and N if it is `uid-N` (after N - 1 recoveries). `None` if `id` belongs to another
+/// cluster.
 pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
     match id.strip_prefix(uid)? {
         "" => Some(1),
@@ -49,22 +51,21 @@ pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
     }
 }
 
-/// Id of the cluster that is made of what the one with this `id` has left.
+/// Returns the ID for the cluster that is recovered from the one with this `id`.
 pub(super) fn next_cluster_id(id: &str, uid: &str) -> String {
     format!("{uid}-{}", incarnation(id, uid).unwrap_or(1) + 1)
 }
 
-/// The names of one cluster.
+/// Identifies a cluster, and derives the names of its Kubernetes objects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClusterNames {
-    /// Kubernetes namespace.
     pub namespace: String,
-    /// The object, its client Service, StatefulSet, ServiceAccount and PodDisruptionBudget.
+    /// Name of the `ConfmanCluster`, shared by its client Service, `StatefulSet`, `ServiceAccount` and
+    /// `PodDisruptionBudget`.
     pub cluster: String,
 }
 
 impl ClusterNames {
-    /// The names of `cluster`.
     pub fn for_cluster(cluster: &ConfmanCluster) -> Self {
         Self {
             namespace: cluster.namespace().unwrap_or_default(),
@@ -72,7 +73,7 @@ impl ClusterNames {
         }
     }
 
-    /// The names of the cluster that `object` refers to, whether or not it is there.
+    /// Resolves the `clusterRef` of `object`, whether or not that cluster exists.
     pub fn referred_to_by(object: &ConfigNamespace) -> Self {
         let reference = &object.spec.cluster_ref;
         Self {
@@ -81,22 +82,21 @@ impl ClusterNames {
         }
     }
 
-    /// Headless Service of the pods.
+    /// The headless Service that gives each pod its DNS name.
     pub fn peers_service(&self) -> String {
         format!("{}-peers", self.cluster)
     }
 
-    /// Pod of the node `ordinal`.
     pub fn pod(&self, ordinal: usize) -> String {
         format!("{}-{ordinal}", self.cluster)
     }
 
-    /// Claim of the volume of the node `ordinal`.
+    /// The `PersistentVolumeClaim` of the node `ordinal`.
     pub fn claim(&self, ordinal: usize) -> String {
         format!("data-{}-{ordinal}", self.cluster)
     }
 
-    /// Labels that find the pods of the cluster and their claims, as a selector.
+    /// The label selector for the cluster's pods and claims.
     pub fn pod_labels(&self) -> String {
         format!(
             "app.kubernetes.io/name=confman,app.kubernetes.io/instance={}",
@@ -104,58 +104,58 @@ impl ClusterNames {
         )
     }
 
-    /// Host name of the node `ordinal`.
+    /// The DNS name of the node `ordinal`.
     pub fn host(&self, ordinal: usize) -> String {
         format!("{}.{}.{}.svc", self.pod(ordinal), self.peers_service(), self.namespace)
     }
 
-    /// Secret with the CA and its key. It outlives the object.
+    /// The Secret with the CA and its key. It outlives the `ConfmanCluster`.
     pub fn authority_secret(&self) -> String {
         format!("{}-ca", self.cluster)
     }
 
-    /// Secret with the courier's certificate. It outlives the object.
+    /// The Secret with the operator's client certificate. It outlives the `ConfmanCluster`.
     pub fn operator_client_secret(&self) -> String {
         format!("{}-courier", self.cluster)
     }
 
-    /// Secret with the nodes' certificate.
+    /// The Secret with the nodes' certificates.
     pub fn nodes_secret(&self) -> String {
         format!("{}-nodes", self.cluster)
     }
 
-    /// Secret with the certificate for clients that cert-manager issues, and its `Certificate`.
+    /// The cert-manager `Certificate` for the HTTP port, and the Secret that it fills.
     pub fn http_secret(&self) -> String {
         format!("{}-http", self.cluster)
     }
 
-    /// `ConfigMap` with the CA that clients verify nodes with.
+    /// The `ConfigMap` with the CA that clients verify the nodes with.
     pub fn server_ca(&self) -> String {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
 
-    /// `ConfigMap` with the issuer of the tokens that service accounts log in with.
+    /// The `ConfigMap` with the issuer and keys of `ServiceAccount` tokens.
     pub fn service_accounts(&self) -> String {
         format!("{}{SERVICE_ACCOUNTS_SUFFIX}", self.cluster)
     }
 
-    /// Secret with the API keys, where the spec names none.
+    /// The Secret with the API keys, unless the spec names another.
     pub fn api_keys_secret(&self) -> String {
         format!("{}-api-keys", self.cluster)
     }
 
-    /// Secret with what webhooks are signed with; every namespace adds its own.
+    /// The Secret with the webhook credentials of all config namespaces.
     pub fn webhooks_secret(&self) -> String {
         format!("{}-webhooks", self.cluster)
     }
 
-    /// Secret with the one-use token.
+    /// The Secret with the single-use bootstrap token.
     pub fn bootstrap_secret(&self) -> String {
         format!("{}-bootstrap", self.cluster)
     }
 }
 
-/// The cluster version in the status of `cluster`; 1 until there is one.
+/// Returns `status.clusterVersion`, or 1 if it is not set yet.
 pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
     let version = cluster.status.as_ref().and_then(|status| status.cluster_version);
     version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)

@@ -1,4 +1,5 @@
-//! How far the rollouts and the watch in a `ConfigNamespace`'s status have come. Plans, conditions and metrics all go by this.
+//! Derives the phase of the rollouts and the watch in a `ConfigNamespace`'s status, for planners, conditions and
+//! metrics.
 
 use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus};
 
@@ -9,14 +10,15 @@ pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
     stage.digest == rollout.digest && stage.restart.is_none()
 }
 
-/// Log index up to which every change has finished its rollout. Release 0.2 had no bake, and recorded it by stage only.
+/// Returns the log index up to which every change is fully rolled out. Release 0.2 had no bake, and recorded it per
+/// stage.
 pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
     let passed = rollout.stages.iter().map(|stage| stage.delivered_revision).min();
     let good = rollout.last_good.as_ref().map(|good| good.revision);
     good.or(passed).unwrap_or(rollout.revision)
 }
 
-/// Whether all stages have passed, and are still watched.
+/// Whether all stages have passed, and the content is still being monitored before it becomes the last good one.
 pub(crate) fn is_baking(rollout: &RolloutStatus) -> bool {
     let is_new = rollout
         .last_good
@@ -25,12 +27,12 @@ pub(crate) fn is_baking(rollout: &RolloutStatus) -> bool {
     is_new && rollout.stages.iter().all(|stage| has_passed(rollout, stage))
 }
 
-/// The stages that have the content of `rollout`.
+/// Returns the stages that have received the content of `rollout`.
 fn reached_stages(rollout: &RolloutStatus) -> impl Iterator<Item = &StageStatus> {
     rollout.stages.iter().filter(|stage| stage.digest == rollout.digest)
 }
 
-/// `Deployment shop (1/2)`, and the workload's message.
+/// Formats a workload as `Deployment shop (1/2)`, followed by its message.
 pub(crate) fn describe_workload(workload: &WorkloadStatus) -> String {
     let why = workload.message.as_ref().map(|why| format!(": {why}"));
     let (kind, name, updated, desired) = (workload.kind, &workload.name, workload.updated, workload.desired);
@@ -44,7 +46,8 @@ fn describe_in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl
         .map(describe_workload)
 }
 
-/// Why `rollout` has failed. Pods can also fail with the last good content, which is no stage's failure.
+/// Returns the failure messages of `rollout`, including pods that fail with the last good content, which no stage
+/// records.
 pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
     let failures: Vec<_> = rollout
         .stages
@@ -60,7 +63,7 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
         .collect()
 }
 
-/// The workloads and checks that block `rollout`.
+/// Describes the workloads and checks that block `rollout`.
 pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     let of_stage = |stage: &StageStatus| {
         let check = stage.blocked.as_ref().map(|why| format!("stage {}: {why}", stage.name));
@@ -71,7 +74,7 @@ pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     reached_stages(rollout).flat_map(of_stage).collect()
 }
 
-/// The workloads and checks that block `watch`.
+/// Describes the workloads and checks that block `watch`.
 pub(crate) fn watch_blockers(watch: &WatchProgress) -> Vec<String> {
     let check = watch.blocked.as_ref().map(|why| format!("watch: {why}"));
     describe_in_state(&watch.workloads, DeliveryState::Waiting)
@@ -103,7 +106,7 @@ fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
     }
 }
 
-/// The worst phase in `status`; none without rollouts or a watch.
+/// Returns the worst phase of all rollouts and the watch in `status`; `None` if there are none.
 pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
     let unwritable = |rollout: &RolloutStatus| {
         rollout

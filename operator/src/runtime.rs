@@ -1,4 +1,4 @@
-//! What controllers and tasks share.
+//! Infrastructure that the controllers and tasks share: context, caches, clients, backoff and leader election.
 
 pub mod admission_client;
 pub mod args;

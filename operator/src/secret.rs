@@ -5,12 +5,13 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
 
-/// An entry of `secret`; none if it is missing or not UTF-8.
+/// Returns an entry of `secret`, or `None` if it is missing or not UTF-8.
 pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
     std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
 }
 
-/// Creates the Secret `name`, or replaces the one that was `found`, at its resource version. None if another replica wrote first.
+/// Creates the Secret `name`, or replaces `found` at its resource version. Returns `None` if another replica wrote
+/// first.
 pub(crate) async fn write(
     api: &Api<Secret>,
     name: &str,

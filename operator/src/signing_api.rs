@@ -1,13 +1,13 @@
-//! The call by which the operator has admission sign a stamp that Kubernetes has stored.
+//! Request and response types of admission's `/sign` endpoint, which the operator calls to have a stored stamp signed.
 
 use confman_api::base64_bytes;
 use confman_api::stamp::{Signed, StampKeyStatement};
 use serde::{Deserialize, Serialize};
 
-/// Path of the call, on the webhook's port.
+/// Path of the endpoint, served on the webhook's port.
 pub const PATH: &str = "/sign";
 
-/// Names a stored stamp. It carries no statement: admission reads that from the API server.
+/// Identifies a stored stamp. The statement is not included: admission reads it from the API server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SignRequest {
@@ -15,9 +15,9 @@ pub struct SignRequest {
     pub resource: String,
     /// Kubernetes namespace of the object.
     pub namespace: String,
-    /// Name of the object.
     pub name: String,
-    /// The stamp's `signature` field as it is stored. It selects one of the object's stamps, and shows that the caller has read it.
+    /// The stamp's stored `signature` field. It selects one of the object's stamps, and proves that the caller has read
+    /// it.
     #[serde(with = "base64_bytes")]
     pub mac: Vec<u8>,
 }
@@ -26,11 +26,11 @@ pub struct SignRequest {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SignResponse {
-    /// The key that signed.
+    /// ID of the key that signed.
     pub key_id: String,
     /// Ed25519 signature over the stored statement.
     #[serde(with = "base64_bytes")]
     pub signature: Vec<u8>,
-    /// Introduce that key to a cluster that does not know it yet.
+    /// Vouchers that introduce the signing key to a cluster that does not know it yet.
     pub vouchers: Vec<Signed<StampKeyStatement>>,
 }

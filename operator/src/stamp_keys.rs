@@ -1,4 +1,5 @@
-//! Where the stamp keys are: a Secret that only admission reads, and a ConfigMap with the public halves.
+//! Reads the public stamp keys that admission publishes in a `ConfigMap`, and works out which keys a cluster must
+//! register or retire. The private keys are in a Secret of the same name that only admission reads.
 
 pub use crate::compat::in_stamp_keys::*;
 use confman_api::ids::ClusterId;
@@ -10,31 +11,31 @@ use serde::de::DeserializeOwned;
 
 /// Name of the Secret and of the ConfigMap.
 pub const NAME: &str = "confman-stamp-keys";
-/// Entry of the ConfigMap: a JSON list of stamp keys, the one that signs first.
+/// `ConfigMap` entry with a JSON list of public keys, starting with the current signing key.
 pub const PUBLIC_ENTRY: &str = "keys.json";
-/// Entry of the ConfigMap: a JSON list of what each key says of the next one, to each cluster.
+/// `ConfigMap` entry with a JSON list of vouchers: for each cluster, each key's signed introduction of its successor.
 pub const VOUCHERS_ENTRY: &str = "vouchers.json";
-/// Entry of the ConfigMap: a JSON list of the current key's orders to retire earlier ones, to each cluster.
+/// `ConfigMap` entry with a JSON list of orders to retire earlier keys, signed by the current key for each cluster.
 pub const RETIREMENTS_ENTRY: &str = "retirements.json";
 
-/// Why there is no public key.
+/// An error while reading the public stamp keys.
 #[derive(Debug, thiserror::Error)]
 pub enum StampKeysError {
     /// The ConfigMap cannot be read.
     #[error("read ConfigMap {NAME}")]
     Read(#[source] kube::Error),
-    /// Admission has never run.
+    /// No key has been published, because admission has never run.
     #[error("ConfigMap {namespace}/{NAME} has no stamp key; is the admission service running?")]
     Missing {
-        /// Where it should be.
+        /// Kubernetes namespace in which the `ConfigMap` was expected.
         namespace: String,
     },
-    /// Somebody wrote something else into it.
+    /// An entry of the `ConfigMap` does not hold the expected JSON.
     #[error("ConfigMap {NAME} is damaged")]
     Damaged(#[source] serde_json::Error),
 }
 
-/// The public key that signs now: a new cluster begins with it.
+/// Returns the current signing key's public half, with which new clusters are bootstrapped.
 pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, StampKeysError> {
     let missing = || StampKeysError::Missing {
         namespace: namespace.to_owned(),
@@ -43,7 +44,7 @@ pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, S
     keys.into_iter().next().ok_or_else(missing)
 }
 
-/// The keys that the cluster `id` should learn: it does not know them yet, and knows the keys that vouch for them.
+/// Returns vouchers for the keys that the cluster `id` lacks and that chain to its `known` keys.
 pub async fn keys_to_register(
     client: &Client,
     namespace: &str,
@@ -53,14 +54,14 @@ pub async fn keys_to_register(
     Ok(pending_updates(client, namespace, id, known).await?.to_register)
 }
 
-/// What a cluster should be told about stamp keys.
+/// The stamp keys that a cluster should register and retire.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StampKeyUpdates {
     pub(crate) to_register: Vec<Signed<StampKeyStatement>>,
     pub(crate) to_retire: Vec<Signed<KeyRetirementStatement>>,
 }
 
-/// The updates for the cluster `id`, which has the keys `known`.
+/// Computes the key updates for the cluster `id`, whose registered keys are `known`.
 pub(crate) async fn pending_updates(
     client: &Client,
     namespace: &str,
@@ -79,7 +80,7 @@ pub(crate) async fn pending_updates(
     Ok(StampKeyUpdates { to_register, to_retire })
 }
 
-/// Those of `vouchers` that teach a cluster with the keys `known` a new one, when registered in this order.
+/// Keeps the vouchers that, registered in order, each add a new key to a cluster whose keys are `known`.
 pub(crate) fn registrable_vouchers(
     mut vouchers: Vec<Signed<StampKeyStatement>>,
     known: &[StampKey],

@@ -1,4 +1,4 @@
-//! Background tasks that run next to the controllers.
+//! Background tasks that run alongside the controllers.
 
 pub mod expiry;
 pub mod follow;

@@ -1,11 +1,12 @@
-//! What the operator remembers of single objects, by UID. Nothing of it outlives its object, and a restart forgets all of it.
+//! In-memory state per Kubernetes object, keyed by UID. Entries are removed when their object is deleted, and are lost
+//! on restart.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// One `T` an object. Cheap to clone; all clones remember the same.
+/// A shared map from object UID to `T`. Cheap to clone; all clones see the same entries.
 pub struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
 
 impl<T> Clone for UidMap<T> {
@@ -21,22 +22,22 @@ impl<T> Default for UidMap<T> {
 }
 
 impl<T> UidMap<T> {
-    /// Works with all that is remembered, while nobody else does.
+    /// Runs `action` on the whole map while holding the lock.
     pub fn with<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
         action(&mut self.0.lock())
     }
 
-    /// What `look` says of the object `uid`; none where nothing is remembered.
+    /// Applies `read` to the entry for `uid`; `None` if there is no entry.
     pub fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
         self.with(|all| all.get(uid).map(read))
     }
 
-    /// Remembers `what` of the object `uid`, and gives what was remembered before.
+    /// Inserts `value` for `uid`, and returns the previous entry.
     pub fn set(&self, uid: &str, value: T) -> Option<T> {
         self.with(|all| all.insert(uid.to_owned(), value))
     }
 
-    /// Changes what is remembered of the object `uid`, beginning with nothing.
+    /// Runs `change` on the entry for `uid`, inserting the default first if there is none.
     pub fn change<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
     where
         T: Default,
@@ -45,12 +46,12 @@ impl<T> UidMap<T> {
     }
 }
 
-/// Whatever is remembered, it can be forgotten.
+/// Removes the entries of deleted objects from a `UidMap`, whatever its value type.
 pub trait Forget {
-    /// Forgets the object `uid`.
+    /// Removes the entry for `uid`.
     fn forget(&self, uid: &str);
 
-    /// Forgets every object but those that are `there`.
+    /// Removes all entries except those whose UID is in `live_uids`.
     fn keep(&self, live_uids: &HashSet<String>);
 }
 

@@ -1,4 +1,4 @@
-//! Prints the definitions of our kinds, for `kubectl apply -f -`.
+//! Prints the Confman CRDs as YAML, for `kubectl apply -f -`.
 
 use std::io::Write as _;
 

@@ -1,16 +1,16 @@
-//! The chain: each event names the hash of the one before, and nothing runs backwards.
+//! Checks the hash chain: each event names the hash of its predecessor, and log positions and times never decrease.
 
 use super::event::Position;
 
-/// What the first event names.
+/// The `previousHash` of the first event.
 const GENESIS_HASH: &str = "sha256:0000000000000000000000000000000000000000000000000000000000000000";
 
-/// The events so far.
+/// The state of the chain after the events so far.
 #[derive(Default)]
 pub(super) struct Chain {
     pub(super) count: u64,
     last: Option<Position>,
-    /// Latest time that was seen; a hidden event has none.
+    /// The latest time seen; hidden events have none.
     latest_time: String,
 }
 
@@ -20,7 +20,7 @@ impl Chain {
         self.last.as_ref().map_or(GENESIS_HASH, |last| &last.hash)
     }
 
-    /// Takes the next event and says what is wrong with its place.
+    /// Appends the next event, and returns the ways in which it breaks the chain.
     pub(super) fn append(&mut self, next: &Position) -> Vec<&'static str> {
         let mut violations = Vec::new();
         if next.previous_hash != self.hash() {
@@ -29,7 +29,7 @@ impl Chain {
         if next.id != format!("evt_{}_{}", next.index, next.seq) {
             violations.push("has the id of another place");
         }
-        // One entry of the log makes the events 0, 1, 2, … and none in between is left out.
+        // The events of one log entry are numbered 0, 1, 2, … without gaps.
         let expected_seq = match &self.last {
             Some(last) if last.index == next.index => last.seq + 1,
             Some(_) | None => 0,

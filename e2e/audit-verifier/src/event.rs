@@ -1,4 +1,4 @@
-//! Lines of an export, taken apart.
+//! Parses the lines of an audit export.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use sha2::{Digest as _, Sha256};
 use super::json::{self, Members as _};
 use super::terms::Terms;
 
-/// One line.
+/// One line of an export.
 pub(super) enum Line {
     Begin { cluster_id: String, filtered: bool },
     Event(Box<Event>),
@@ -16,27 +16,27 @@ pub(super) enum Line {
     End { count: u64, hidden: u64, hash: String },
 }
 
-/// Place of an event in the chain.
+/// An event's position and links in the chain.
 #[derive(Clone)]
 pub(super) struct Position {
     pub(super) id: String,
     pub(super) term: u64,
     pub(super) index: u64,
     pub(super) seq: u64,
-    /// Of a shown event.
+    /// `None` for a hidden event.
     pub(super) time: Option<String>,
     pub(super) previous_hash: String,
     pub(super) hash: String,
 }
 
-/// An event, as far as a rule is about it.
+/// The fields of an event that the rules check.
 pub(super) struct Event {
     pub(super) position: Position,
     /// SHA-256 over the canonical form of everything but `hash`.
     pub(super) computed_hash: String,
     pub(super) action: String,
     pub(super) principal: String,
-    /// Where it is another than the principal.
+    /// The login's name, if it differs from the principal.
     pub(super) login: Option<String>,
     pub(super) namespace: String,
     pub(super) key: Option<String>,
@@ -44,7 +44,7 @@ pub(super) struct Event {
     pub(super) workflow: Option<Workflow>,
 }
 
-/// What changed.
+/// A key's version and digest before and after an event.
 #[derive(Default)]
 pub(super) struct Change {
     pub(super) previous_version: Option<u64>,
@@ -53,7 +53,7 @@ pub(super) struct Change {
     pub(super) new_digest: Option<String>,
 }
 
-/// Under which request.
+/// The publish request that an event belongs to.
 pub(super) struct Workflow {
     pub(super) request_id: String,
     pub(super) state: String,
@@ -63,14 +63,14 @@ pub(super) struct Workflow {
     pub(super) to_version: Option<u64>,
     pub(super) required_approvals: Option<u64>,
     pub(super) contributors: BTreeSet<String>,
-    /// How many keys its change set changes, and which of them this event publishes.
+    /// The number of keys in the change set; `set_position` says which of them this event publishes, from 1.
     pub(super) set_size: Option<u64>,
     pub(super) set_position: Option<u64>,
     pub(super) terms: Option<Terms>,
 }
 
 impl Line {
-    /// Reads a line; its newline may be there.
+    /// Parses a line, which must end with a newline.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let text = std::str::from_utf8(bytes).map_err(|_| "is no text".to_owned())?;
         let text = text
@@ -116,7 +116,7 @@ impl Position {
 }
 
 impl Event {
-    /// Its time; none if that is malformed.
+    /// The event's time, or `None` if it is malformed.
     pub(super) fn time(&self) -> Option<jiff::Timestamp> {
         self.position.time.as_ref()?.parse().ok()
     }
@@ -179,7 +179,7 @@ impl Workflow {
     }
 }
 
-/// `sha256:HEX` of the canonical form.
+/// Returns `sha256:HEX` of the canonical form (RFC 8785) of `json`.
 pub(super) fn canonical_hash(json: &Value) -> String {
     let canonical = serde_json_canonicalizer::to_vec(json).expect("a value without floats is serialisable");
     format!("sha256:{}", hex::encode(Sha256::digest(canonical)))

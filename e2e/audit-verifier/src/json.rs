@@ -1,5 +1,5 @@
-//! JSON as it occurs in an export. Duplicate members are refused: a parser that keeps the last one would verify another
-//! event than the one that people read.
+//! A strict JSON parser for exports. It rejects duplicate members, because a parser that keeps the last one could
+//! verify a different event from the one that people read.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,7 +11,7 @@ const MAX_DEPTH: usize = 16;
 /// RFC 8785 writes numbers as doubles, so different integers above this would have the same hash.
 const MAX_INTEGER: u64 = (1 << 53) - 1;
 
-/// Parses one value that is the whole text.
+/// Parses `text` as exactly one JSON value.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     let mut parser = serde_json::Deserializer::from_str(text);
     let parsed = StrictVisitor { depth: 0 }.deserialize(&mut parser);
@@ -20,7 +20,7 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         .map_err(|error| format!("is not valid: {error}"))
 }
 
-/// Builds a [`Value`]. Negative and fractional numbers are refused by the defaults of [`Visitor`].
+/// Builds a [`Value`]. The default methods of [`Visitor`] reject negative and fractional numbers.
 #[derive(Clone, Copy)]
 struct StrictVisitor {
     depth: usize,
@@ -81,7 +81,7 @@ impl<'de> Visitor<'de> for StrictVisitor {
 
 /// Typed access to the members of an object.
 pub(super) trait Members {
-    /// A member that is present and not null.
+    /// Returns the member `name`, unless it is missing or null.
     fn member(&self, name: &str) -> Option<&Value>;
 
     fn optional_text(&self, name: &str) -> Result<Option<String>, String> {

@@ -1,5 +1,8 @@
-//! A second verifier of audit exports, written after `docs/reference/audit-format.md` alone: it shares no code with the product, so
-//! that a mistake there is not repeated here.
+//! An independent verifier of audit exports. It is written from `docs/reference/audit-format.md` alone and shares no
+//! code with the product, so that a bug there is not repeated here.
+//!
+//! `verify` parses each line (`event`), checks the hash chain (`chain`), and checks versions and approvals (`rules`,
+//! `undo`).
 
 mod chain;
 mod event;
@@ -14,56 +17,55 @@ use self::chain::Chain;
 use self::event::{Line, Position};
 use self::rules::Rules;
 
-/// Longest line in bytes.
 const MAX_LINE_BYTES: usize = 1 << 20;
-/// Most objections that are kept; the rest is counted.
+/// Further objections are only counted.
 const MAX_OBJECTIONS: usize = 100;
 
-/// A head that was noted earlier and kept elsewhere.
+/// A chain head that was recorded earlier and stored elsewhere; it exposes a truncated or rewritten export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anchor {
-    /// Number of events.
+    /// Number of events up to that head.
     pub count: u64,
-    /// Hash of the last of them, `sha256:HEX`.
+    /// Hash of the last of those events, as `sha256:HEX`.
     pub hash: String,
 }
 
-/// Something that may not be in an unaltered export of a cluster that keeps its rules.
+/// A violation: evidence that the export was altered, or that the cluster broke its rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objection {
-    /// Line, from 1; 0 if it is about the whole export.
+    /// Line number, from 1; 0 if the violation concerns the whole export.
     pub line: u64,
-    /// What is wrong.
+    /// Description of the violation.
     pub what: String,
 }
 
-/// What was found.
+/// The result of verifying an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// Number of events, hidden ones included.
     pub events: u64,
-    /// Number of events that are not shown.
+    /// Number of events that appear only as stubs.
     pub hidden: u64,
     /// Hash of the last event.
     pub hash: String,
-    /// True if the export has its last line.
+    /// Whether the export has its `end` line; without it, truncation cannot be ruled out.
     pub has_end: bool,
-    /// Changes whose approvals were counted.
+    /// Number of changes whose approvals were checked.
     pub judged: u64,
-    /// Changes that were made without a review, and say so.
+    /// Number of changes that are recorded as made without review.
     pub unreviewed: u64,
-    /// Changes whose request is among the hidden events.
+    /// Number of changes that could not be checked, because their request is hidden.
     pub unjudged: u64,
-    /// What is wrong, at most 100.
+    /// The first 100 violations.
     pub objections: Vec<Objection>,
-    /// Number of objections beyond those.
+    /// Number of further violations.
     pub more_objections: u64,
 }
 
-/// Reads an export and looks for everything that may not be.
+/// Reads an export and reports its violations; with `anchor`, also checks that the export contains that head.
 ///
 /// # Errors
-/// Only if `input` cannot be read; what is wrong with the export is in the report.
+/// Only if `input` cannot be read; violations are in the report.
 pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Report> {
     let mut verifier = Verifier::default();
     let mut line = Vec::new();

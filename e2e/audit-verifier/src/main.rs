@@ -1,4 +1,4 @@
-//! `audit-verifier`: judges an export of the audit trail from the export alone; see `confman_audit_verifier`.
+//! `audit-verifier`: verifies an audit export offline, from the file alone; see `confman_audit_verifier`.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write as _};

@@ -1,5 +1,5 @@
-//! The rules of governance as far as the trail alone shows them: versions without gaps, and no reviewed change without
-//! enough people who approved exactly it.
+//! Checks the governance rules that the audit trail alone can show: versions have no gaps, and every reviewed change
+//! was approved, with exactly that content, by enough people.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +8,13 @@ use serde_json::json;
 use super::event::{Event, Workflow, canonical_hash};
 use super::undo::UndoTracker;
 
-/// What the events so far say.
+/// The state that the rules have built up from the events so far.
 #[derive(Default)]
 pub(super) struct Rules {
     cluster_id: Option<String>,
-    /// Some events of a namespace may be hidden.
+    /// Whether a filter may hide some events of the exported namespace.
     filtered: bool,
-    /// Some events are hidden.
+    /// Whether a hidden event has been seen.
     has_hidden: bool,
     keys: BTreeMap<(String, String), KeyState>,
     requests: BTreeMap<String, Request>,
@@ -26,30 +26,30 @@ pub(super) struct Rules {
     pub(super) unchecked: u64,
 }
 
-/// The last version of a key.
+/// The latest version of a key; `digest` is `None` after a deletion.
 #[derive(Default)]
 struct KeyState {
     version: u64,
     digest: Option<String>,
 }
 
-/// The part of a change set that was seen so far.
+/// The part of a change set's publication that has been seen so far.
 struct PublishedSet {
     request_id: String,
-    /// The log entry that must publish all of it.
+    /// The log entry that must publish the whole set.
     index: u64,
     content_digests: Vec<Option<String>>,
-    /// False if some of its events may be hidden.
+    /// `false` if some of the set's events may be hidden.
     is_whole: bool,
 }
 
-/// A request that was submitted.
+/// A submitted publish request.
 struct Request {
     digest: String,
     target: (String, Option<String>),
     contributors: BTreeSet<String>,
     required: u64,
-    /// The names of each approver: of the person, and of the login.
+    /// For each approver, their principal and login names.
     approvers: Vec<BTreeSet<String>>,
     has_ended: bool,
 }
@@ -66,7 +66,7 @@ impl Rules {
         self.set = None;
     }
 
-    /// The change set that the events so far end in the middle of.
+    /// The request ID of a change set or undo that is only partly applied after the events so far.
     pub(super) fn unfinished_request(&self) -> Option<&str> {
         self.set
             .as_ref()
@@ -74,7 +74,7 @@ impl Rules {
             .or(self.undos.unfinished_request())
     }
 
-    /// Takes the next event and says which rules it breaks.
+    /// Processes the next event, and returns the rules that it breaks.
     pub(super) fn check_event(&mut self, event: &Event) -> Vec<String> {
         let mut violations = Vec::new();
         let request_id = event.workflow.as_ref().map(|workflow| &workflow.request_id);
@@ -101,7 +101,7 @@ impl Rules {
                 let is_value = event.key.is_some() && event.change.new_version.is_some();
                 self.unreviewed += u64::from(is_value);
             }
-            // A draft is no change yet.
+            // A draft changes no live value.
             (action, Some(_)) if action.starts_with("draft.") => {}
             (_, Some(workflow)) => self.on_applied(event, workflow, &mut violations),
         }
@@ -112,7 +112,7 @@ impl Rules {
     fn on_submitted(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let mut contributors = workflow.contributors.clone();
         contributors.insert(event.principal.clone());
-        // Nobody stands in for a person: a machine's change needs one approval more than the least there can be.
+        // A machine does not count as one of the two people, so its requests need two approvals instead of one.
         let minimum = if is_person(&event.principal) { 1 } else { 2 };
         let required = workflow.required_approvals.unwrap_or(minimum);
         let is_pending = workflow.state == "PendingReview";
@@ -132,7 +132,7 @@ impl Rules {
         }
     }
 
-    /// The request that an event is about; what is wrong with the two is said.
+    /// Looks up the request that an event refers to, and reports any mismatch between the two.
     fn find_request<'r>(
         &'r mut self,
         event: &Event,
@@ -176,7 +176,7 @@ impl Rules {
         }
         let mut earlier = request.approvers.iter_mut();
         match earlier.find(|other| !names.is_disjoint(other)) {
-            // Whoever had lost the right and has it again approves anew. It counts once.
+            // An approver who lost the role and regained it approves again, but counts only once.
             Some(existing) => existing.extend(names),
             None if is_person => request.approvers.push(names),
             None => {}
@@ -191,7 +191,8 @@ impl Rules {
 
     fn on_undone(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let is_known = self.undos.on_restored(event, workflow, violations);
-        // An export of a namespace shows all of its events. A filter may hide the publication, or other keys of the undo.
+        // A namespace's export shows all of its events, but a filter may hide the publication or other keys of the
+        // undo.
         if self.filtered {
             self.undos.on_hidden_event();
             self.unchecked += u64::from(!is_known);
@@ -200,7 +201,7 @@ impl Rules {
         }
     }
 
-    /// What a request asked for was done.
+    /// Checks an event that applies a request: its content, timing and approvals.
     fn on_applied(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let mut content = self.content_digest(event, workflow);
         self.undos.on_published(event, workflow);
@@ -237,7 +238,7 @@ impl Rules {
             self.unchecked += u64::from(self.has_hidden);
             return;
         };
-        // Whoever turned out to have contributed does not count.
+        // Approvers who turned out to be contributors do not count.
         let approvers = request.approvers.iter();
         let counts = |names: &&BTreeSet<String>| names.is_disjoint(&request.contributors);
         let counted = approvers.filter(counts).count() as u64;
@@ -249,10 +250,10 @@ impl Rules {
         }
     }
 
-    /// The digest that approvals of this change must have named; none if the event does not say enough.
+    /// The digest that approvals of this change must name, or `None` if the event lacks the fields to compute it.
     fn content_digest(&self, event: &Event, workflow: &Workflow) -> Option<String> {
         let operation = workflow.operation.clone()?;
-        // Of other changes the event does not hold everything that the digest is made of.
+        // For other operations, the event does not contain every input of the digest.
         if !matches!(operation.as_str(), "Put" | "Delete" | "Rollback") {
             return None;
         }
@@ -270,7 +271,7 @@ impl Rules {
         Some(canonical_hash(&content))
     }
 
-    /// Versions of a key are 1, 2, 3, … and each follows the one before.
+    /// Checks that a key's versions are 1, 2, 3, … and that each event names the previous version and digest.
     fn check_version(&mut self, event: &Event, violations: &mut Vec<String>) {
         let (Some(key), Some(version)) = (&event.key, event.change.new_version) else {
             return;
@@ -287,7 +288,7 @@ impl Rules {
         }
         if !self.filtered {
             let change = &event.change;
-            // A deleted key has no version before.
+            // A deleted key has no previous version.
             let was_live = key_state.digest.is_some();
             if change.previous_version.unwrap_or(0) != key_state.version
                 && (was_live || change.previous_version.is_some())
@@ -307,7 +308,7 @@ fn event_target(event: &Event) -> (String, Option<String>) {
     (event.namespace.clone(), event.key.clone())
 }
 
-/// A named person: a user, of whatever realm, that is none of the machines that log in like one.
+/// Whether `principal` is a human: a user of any realm, except the system identities that log in as users.
 fn is_person(principal: &str) -> bool {
     let Some(user) = principal.strip_prefix("user:") else {
         return false;

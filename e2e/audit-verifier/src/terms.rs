@@ -1,4 +1,4 @@
-//! What a request's reviewers approve besides its values.
+//! A request's terms (undo window, automatic undo, schedule), which reviewers approve along with its values.
 
 use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ pub(super) struct Terms {
     pub(super) undo_window: Option<SignedDuration>,
     pub(super) auto_undo: bool,
     pub(super) publish_at: Option<Timestamp>,
-    /// As written, since the digest covers that.
+    /// The terms exactly as exported, because the digest covers that form.
     raw: Value,
 }
 
@@ -28,7 +28,7 @@ impl Terms {
         })
     }
 
-    /// What the digest of a request with these terms hashes.
+    /// The JSON that is hashed for the digest of a request with these terms and the content digest `content`.
     pub(super) fn digest_input(&self, content: &str) -> Value {
         json!({"content": content, "terms": self.raw})
     }

@@ -1,5 +1,5 @@
-//! An undo is the exact inverse of a request that was approved with an undo window: whole, once, in time, and with no
-//! version of its keys in between.
+//! Checks undos. An undo must be the exact inverse of a request that was approved with an undo window: complete, at
+//! most once, within the window, and with no newer version of its keys.
 
 use std::collections::BTreeMap;
 
@@ -16,25 +16,25 @@ struct UndoableRequest {
     digest: String,
     namespace: String,
     published_at: Option<Timestamp>,
-    /// By key, until it is restored: the version that it published, and the digest of the value before.
+    /// For each key that is not restored yet: the published version, and the digest of the previous value.
     keys: BTreeMap<String, (Option<u64>, Option<String>)>,
 }
 
-/// The requests that may be undone.
+/// Tracks the requests that may be undone.
 #[derive(Default)]
 pub(super) struct UndoTracker {
     published: BTreeMap<String, UndoableRequest>,
-    /// The request that the last event restored a key of, and its log index.
+    /// The request ID and log index of the undo that the last event belonged to.
     in_progress: Option<(String, u64)>,
 }
 
 impl UndoTracker {
-    /// True if `event` is part of an undo.
+    /// Whether `event` is part of an undo.
     pub(super) fn is_undo(event: &Event) -> bool {
         event.action == "config.rolled-back" && event.workflow.is_some()
     }
 
-    /// Takes an event that publishes a key.
+    /// Records a published key, if its request has an undo window.
     pub(super) fn on_published(&mut self, event: &Event, workflow: &Workflow) {
         let terms = workflow.terms.as_ref().filter(|terms| terms.undo_window.is_some());
         let (Some(terms), Some(key)) = (terms, &event.key) else {
@@ -56,12 +56,12 @@ impl UndoTracker {
             .insert(key.clone(), (change.new_version, change.previous_digest.clone()));
     }
 
-    /// Some events are hidden, so an undo may go on unseen.
+    /// Forgets the undo in progress, because it may continue in hidden events.
     pub(super) fn on_hidden_event(&mut self) {
         self.in_progress = None;
     }
 
-    /// The request whose undo the events so far end in the middle of.
+    /// The ID of the request whose undo is only partly applied after the events so far.
     pub(super) fn unfinished_request(&self) -> Option<&str> {
         let (id, _) = self.in_progress.as_ref()?;
         self.published
@@ -70,7 +70,7 @@ impl UndoTracker {
             .map(|_| id.as_str())
     }
 
-    /// Takes any event before the other rules do: an undo that it does not continue must be complete.
+    /// Reports an incomplete undo that `event` does not continue. Must run before the other rules see the event.
     pub(super) fn check_complete(&mut self, event: &Event, violations: &mut Vec<String>) {
         let continues = Self::is_undo(event)
             && self
@@ -86,7 +86,7 @@ impl UndoTracker {
         }
     }
 
-    /// Takes an event that restores a key. False if its publication is not among the events so far.
+    /// Checks an event that restores a key. Returns `false` if no matching publication has been seen.
     pub(super) fn on_restored(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) -> bool {
         let id = &workflow.request_id;
         let Some(published) = self.published.get_mut(id) else {

@@ -1,4 +1,4 @@
-//! `chaos`: a cluster of real nodes under load and faults, and whether it kept its promises.
+//! `chaos`: runs a cluster of real nodes under load and injected faults, and checks its consistency guarantees.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -59,7 +59,7 @@ fn main() -> anyhow::Result<()> {
         let binary = std::env::current_exe().context("find this program")?;
         return runtime.block_on(run_all_mutations(&binary, arguments.seed.unwrap_or(1)));
     }
-    // On this thread: what it starts ends with it.
+    // Must run on the main thread: the child process is killed when the thread that spawned it exits.
     let status = runtime.block_on(sandbox::enter())?;
     std::process::exit(status);
 }
@@ -95,7 +95,7 @@ async fn run_chaos(arguments: Arguments) -> anyhow::Result<()> {
         say: print_line,
     };
     print_line(&format!("seed {seed}, {} nodes", plan.nodes));
-    // On the disk of the home folder: the temporary folder is memory on some systems.
+    // Use the home directory's disk: on some systems the temporary directory is in memory.
     let home = std::env::var_os("HOME").map(PathBuf::from).context("HOME is not set")?;
     let dir = home.join(".cache/confman/chaos");
     if let Some(mutation) = &arguments.mistake {
@@ -107,7 +107,7 @@ async fn run_chaos(arguments: Arguments) -> anyhow::Result<()> {
     report.ensure_passed().with_context(|| format!("seed {seed}"))
 }
 
-#[expect(clippy::print_stdout, reason = "what was done and found is what the tool is for")]
+#[expect(clippy::print_stdout, reason = "the report is the tool's output")]
 fn print_line(text: &str) {
     println!("{text}");
 }

@@ -1,4 +1,4 @@
-//! `demo`: plays the story on a Kubernetes and leaves it running, or removes it.
+//! `demo`: runs the demo on a Kubernetes cluster and leaves it running, or removes it.
 
 use clap::Parser;
 use confman_e2e::harness::console::Console;
@@ -24,7 +24,7 @@ fn main() -> anyhow::Result<()> {
     let origin = Origin::from_environment()?;
     match arguments {
         Arguments::Up => {
-            console.title("Confman, from one person's request to a pod's read");
+            console.title("Confman demo: from a publish request to a pod's read");
             let kubernetes = Kubernetes::up(&console, origin, NAME)?;
             story::run_demo(&console, &kubernetes)?;
             story::print_next_steps(&console);

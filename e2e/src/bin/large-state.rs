@@ -1,4 +1,4 @@
-//! `large-state`: snapshots and a new member of a cluster with much state, while writes go on.
+//! `large-state`: measures snapshots and adding a member in a cluster with a large state, while writes continue.
 
 use clap::Parser;
 use confman_e2e::load::large_state::measure;
@@ -10,7 +10,7 @@ struct Arguments {
     /// MiB of state on each node.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..=16_384))]
     mib: u64,
-    /// Writes a second meanwhile.
+    /// Writes per second during the measurement.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
 }
@@ -24,7 +24,7 @@ async fn main() -> anyhow::Result<()> {
     measurements.check_goals()
 }
 
-#[expect(clippy::print_stdout, reason = "what was measured is what the tool is for")]
+#[expect(clippy::print_stdout, reason = "the measurements are the tool's output")]
 fn print_line(text: &str) {
     println!("{text}");
 }

@@ -1,4 +1,4 @@
-//! `load`: writes and reads per second of Confman beside etcd and a bare HTTP server, on one machine in one run.
+//! `load`: the benchmarks. Compares Confman's throughput with etcd and a bare HTTP server, on one machine in one run.
 
 use std::path::{Path, PathBuf};
 
@@ -27,7 +27,7 @@ enum Command {
     Reads(LoadOptions),
     /// Writes of Confman and etcd, in alternating rounds.
     Writes(LoadOptions),
-    /// Confman alone: its own nodes, or a running one.
+    /// Confman alone, on nodes that the tool starts or on a running node.
     Confman {
         #[command(flatten)]
         load: LoadOptions,
@@ -68,7 +68,7 @@ enum Command {
     },
     /// Effective views of one node, compared with a single-key read, the bare server and etcd's range read.
     Views,
-    /// Pods that all start at once, and that all wait for a change. Needs as many open files.
+    /// Many pods that start at once, and that all wait for a change. Needs one open file per pod.
     Pods {
         /// Number of pods.
         #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(1..=12_000))]
@@ -83,7 +83,7 @@ enum Command {
         #[arg(long, conflicts_with = "nodes", value_parser = clap::value_parser!(u64).range(128..=65_536))]
         cgroup_mib: Option<u64>,
     },
-    /// Serves the bare answer; started by the others.
+    /// Runs the bare HTTP server; started by the other commands.
     #[command(hide = true)]
     Bare {
         #[arg(long)]
@@ -98,7 +98,7 @@ async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     let dir = scratch_dir()?;
     let (name, load, tasks, systems) = match arguments.command {
-        // This one is ended by a signal, and has nothing to clean up.
+        // This process is killed by a signal, so it must not hold a directory that needs cleaning up.
         Command::Bare { port, body_bytes } => {
             drop(dir);
             return bare::serve(port, body_bytes).await;
@@ -177,7 +177,7 @@ async fn measure_running_node(load: &LoadOptions, address: &str, api_key_file: &
     Ok(findings)
 }
 
-/// Prints the report, and writes it to `folder` if there is one.
+/// Prints the report, and writes it to `dir` if one is given.
 fn output_report(name: &str, load: &LoadOptions, findings: &Findings, dir: Option<&Path>) -> anyhow::Result<()> {
     let results = findings.report();
     let markdown = format!("{load}\n\n{}", results.to_markdown());
@@ -186,7 +186,7 @@ fn output_report(name: &str, load: &LoadOptions, findings: &Findings, dir: Optio
     dir.map_or(Ok(()), write)
 }
 
-#[expect(clippy::print_stdout, reason = "the table is what the tool is for")]
+#[expect(clippy::print_stdout, reason = "the table is the tool's output")]
 fn print(text: &str) {
     print!("{text}");
 }

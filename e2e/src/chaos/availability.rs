@@ -1,4 +1,4 @@
-//! For how long nothing could be written, and how many reads failed, when a fault began.
+//! Availability during faults: how long writes stalled and how many reads failed.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -8,11 +8,12 @@ use super::fault::FaultKind;
 use super::history::{Action, Operation, Outcome};
 pub use crate::compat::chaos_availability::*;
 
-/// A kind of fault, and from when to when it was done; until the cluster could write again, where it waited for that.
+/// A fault's kind, start and end. The end includes the time until the cluster accepted writes again, if the fault
+/// waited for that.
 pub type FaultSpan = (FaultKind, Duration, Duration);
 
-/// For each kind of fault the longest time without an acknowledged write (median, 99th of a hundred, most), and the reads
-/// that failed.
+/// Renders, per fault kind, the longest time without an acknowledged write (median, p99, maximum) and the number of
+/// failed reads.
 pub fn render(operations: &[Operation], spans: &[FaultSpan]) -> String {
     let mut acknowledged: Vec<_> = operations
         .iter()
@@ -40,7 +41,7 @@ pub fn render(operations: &[Operation], spans: &[FaultSpan]) -> String {
     text
 }
 
-/// The longest pause between two acknowledgements that is, in part, in this span of time.
+/// The longest interval between two acknowledgements that overlaps `from..=to`.
 fn longest_gap(acknowledged: &[Duration], from: Duration, to: Duration) -> Option<Duration> {
     let pairs = acknowledged
         .windows(2)
@@ -49,7 +50,7 @@ fn longest_gap(acknowledged: &[Duration], from: Duration, to: Duration) -> Optio
     within.map(|(first, second)| second.saturating_sub(first)).max()
 }
 
-/// Linearizable reads, in flight in this span of time, that failed.
+/// Counts the failed linearizable reads that were in flight during `span`.
 fn failed_reads(operations: &[Operation], span: (Duration, Duration)) -> usize {
     let has_failed = |operation: &&Operation| {
         operation.action == Action::Read

@@ -1,4 +1,4 @@
-//! Faults that go on while others are done: what is slow or off makes everything else harder.
+//! Background faults (slow link, slow disk, clock skew) that stay active while another fault is injected.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use super::network::Network;
 use super::tracer::Tracer;
 pub use crate::compat::chaos_background_fault::*;
 
-/// What can go on.
+/// The faults that can run in the background. Variant names appear in the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum BackgroundFault {
     SlowLink,
@@ -19,7 +19,7 @@ enum BackgroundFault {
 impl BackgroundFault {
     const ALL: [Self; 3] = [Self::SlowLink, Self::SlowSync, Self::WrongClock];
 
-    /// The kind that does the same alone.
+    /// The equivalent standalone fault.
     const fn kind(self) -> FaultKind {
         match self {
             Self::SlowLink => FaultKind::SlowLink,
@@ -28,7 +28,8 @@ impl BackgroundFault {
         }
     }
 
-    /// A process has one tracer, a link and a clock one fault at a time, and a new member needs a link that carries a snapshot.
+    /// Whether this can be combined with `kind`: a process has one tracer, a link or clock takes one fault at a time,
+    /// and a new member needs a link fast enough for a snapshot.
     fn is_compatible_with(self, kind: FaultKind) -> bool {
         self.kind() != kind
             && !(self == Self::SlowSync && kind == FaultKind::FailedSync)
@@ -36,7 +37,7 @@ impl BackgroundFault {
     }
 }
 
-/// One that goes on. A slow disk ends when this is dropped; links and clocks are mended after every fault.
+/// An active background fault. A slow disk ends on drop; links and clocks are reset after every fault.
 #[derive(Debug)]
 pub struct ActiveBackgroundFault {
     fault: BackgroundFault,
@@ -45,7 +46,8 @@ pub struct ActiveBackgroundFault {
 }
 
 impl ActiveBackgroundFault {
-    /// Begins one on any node, of those that the run is about, before `kind` is done; none before every other fault.
+    /// With a probability of 50%, starts a background fault on a random node. Picks among the run's fault kinds that
+    /// are compatible with `kind`.
     pub fn maybe_start(kind: FaultKind, injector: &mut FaultInjector<'_>) -> anyhow::Result<Option<Self>> {
         let is_enabled = |fault: &BackgroundFault| injector.tally.kinds().any(|enabled| enabled == fault.kind());
         let fault = BackgroundFault::ALL

@@ -1,4 +1,4 @@
-//! Clients that read and write a few keys at all nodes, at once, until they are told to stop.
+//! Concurrent clients that read and write a few keys on all nodes until they are stopped.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,19 +14,21 @@ use super::random::Random;
 use super::requests::{self, KnownVersion, RequestResult};
 use crate::harness::http::Connection;
 
-/// Keys that are worked on at the same time.
+/// Number of keys in use at a time.
 const KEYS: usize = 4;
-/// Operations after which other keys are taken: histories of one key stay short enough to be put in order by search.
+/// Operations after which clients move to new keys, which keeps each key's history short enough for the linearizability
+/// search.
 const OPERATIONS_PER_KEY_SET: u64 = 400;
-/// How long clients wait for an answer: some give up early and send a write again, some have the patience that nodes expect.
+/// Response timeouts, alternating by client: a short one after which writes are retried, and the long one that nodes
+/// expect.
 const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(12)];
-/// How often a write is sent again, to one node after the other: longer than it takes until somebody leads.
+/// Retries of a write, each on the next node; together they outlast a leader election.
 const MAX_RETRIES: usize = 30;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// Longest pause between two operations of a client, in milliseconds.
+/// Maximum delay between two operations of a client.
 const MAX_DELAY_MS: u64 = 30;
 
-/// Clients at work.
+/// Handle to the running clients.
 pub struct Clients {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<()>,
@@ -66,7 +68,7 @@ impl Clients {
         Self { stop, tasks }
     }
 
-    /// Lets every client finish what it is at.
+    /// Stops the clients after their current operation.
     pub async fn stop(mut self) -> anyhow::Result<()> {
         self.stop.store(true, Ordering::Relaxed);
         while let Some(result) = self.tasks.join_next().await {
@@ -81,7 +83,7 @@ impl Client {
         while !stop.load(Ordering::Relaxed) {
             let node = self.random.index(self.nodes.len());
             let operation = self.run_operation(node).await;
-            // Who is refused at once must not ask a million times.
+            // Back off after a failure, so that instant rejections do not cause a busy loop.
             let delay = match operation.outcome {
                 Outcome::Refused(_) | Outcome::Unknown(_) => 50,
                 Outcome::Written { .. } | Outcome::Seen { .. } | Outcome::Mismatch | Outcome::Absent => {
@@ -93,7 +95,7 @@ impl Client {
         }
     }
 
-    /// What is done next, to which key, and the version that it names.
+    /// Picks the next action, its key, and the version that it is conditional on.
     fn choose_action(&mut self, sequence: u64) -> (Action, String, Option<KnownVersion>) {
         let round = sequence / OPERATIONS_PER_KEY_SET;
         let key = format!("key-{round}-{}", self.random.index(KEYS));
@@ -119,7 +121,8 @@ impl Client {
     async fn run_operation(&mut self, mut node: usize) -> Operation {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
         let (action, key, condition) = self.choose_action(sequence);
-        // Who is patient sends no key, which shows that the nodes themselves never repeat a write.
+        // Clients with the long timeout send no idempotency key, which shows that the nodes themselves never repeat a
+        // write.
         let may_retry = action.is_write() && self.number.is_multiple_of(REQUEST_TIMEOUTS.len());
         let idempotency_key = may_retry.then(|| format!("write-{sequence}"));
         let request = requests::format_request(
@@ -142,7 +145,7 @@ impl Client {
         }
         let (mut outcome, known) = result;
         let completed = self.recorder.now();
-        // Which life of the node has answered nobody can tell: of a stale read nothing follows.
+        // If the node restarted meanwhile, either incarnation may have responded, so a stale read proves nothing.
         if action == Action::ReadStale && self.starts[node].load(Ordering::SeqCst) != incarnation {
             outcome = Outcome::Unknown("the node was started again".to_owned());
         }

@@ -1,4 +1,4 @@
-//! The nodes of a run: real processes, each with a network namespace and a volume of its own.
+//! The cluster under test: real node processes, each with its own network namespace and volume.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,37 +16,34 @@ use crate::harness::nodes::{Addresses, ClusterFixture, bootstrap, check_ready};
 use crate::harness::people::TokenIssuer;
 use crate::harness::processes::{Process, workspace_binary};
 
-/// Everything happens within this on a slow, busy machine, or it never does.
+/// Timeout for any expected condition; long enough for a slow, busy machine.
 pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
-/// Pause between two looks at a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Longest wait for what a node says of itself.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
-/// A snapshot for each so many bytes of log, and few entries behind it: nodes that were away need one.
+/// Frequent snapshots and a short retained log, so that nodes that were down must catch up from a snapshot.
 const SNAPSHOT_ENV: [(&str, &str); 2] = [
     ("CONFMAN_SNAPSHOT_LOG_BYTES", "262144"),
     ("CONFMAN_KEEP_LOG_ENTRIES", "200"),
 ];
 
-/// Only what time of day it is can be off, as after a correction: how much time passes cannot.
+/// Fakes only the wall clock, as a clock correction would; the monotonic clock stays accurate.
 const FAKETIME_ENV: [(&str, &str); 3] = [
     ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
     ("FAKETIME_CACHE_DURATION", "1"),
     ("NO_FAKE_STAT", "1"),
 ];
 
-/// How often each node was started and ended; odd while it runs.
+/// Per node, the number of starts plus stops; odd while the node is running.
 pub type StartCounters = Arc<Vec<AtomicU32>>;
 
-/// The nodes.
+/// The nodes of a chaos run, with their network and volumes.
 pub struct Cluster {
     fixture: ClusterFixture,
     token_issuer: TokenIssuer,
-    /// The cables between them.
     pub network: Network,
     nodes: Vec<Node>,
     starts: StartCounters,
-    /// Stands between each node and the clock of the machine.
+    /// Path of libfaketime, which is preloaded into each node to skew its clock.
     faketime_library: PathBuf,
     binary: PathBuf,
     logs: PathBuf,
@@ -56,14 +53,14 @@ pub struct Cluster {
 struct Node {
     addresses: Addresses,
     client: OperatorClient,
-    // Ends before its volume is unmounted.
+    // Declared before `volume`, so that the process is killed before the volume is unmounted.
     process: Option<Process>,
     volume: Volume,
 }
 
 impl Cluster {
-    /// Starts so many nodes with their files in `folder` and their logs in `logs`, and waits until all are ready. The second
-    /// parameter is deprecated and ignored: a mutation is compiled into the node.
+    /// Starts `count` nodes with their files in `dir` and their logs in `logs`, and waits until all are ready. The
+    /// second parameter is deprecated and ignored: a mutation is compiled into the node.
     pub async fn start(count: usize, _: Option<&'static str>, (dir, logs): (&Path, &Path)) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(dir)?;
         let network = Network::create(count)?;
@@ -101,17 +98,17 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The numbers of the nodes.
+    /// The indices of all nodes.
     pub fn node_indices(&self) -> std::ops::Range<usize> {
         0..self.nodes.len()
     }
 
-    /// An API key that may do everything.
+    /// An API key with full access.
     pub fn api_key(&self) -> &str {
         &self.fixture.api_key
     }
 
-    /// Who lets people log in.
+    /// The token issuer for the test users.
     pub fn token_issuer(&self) -> &TokenIssuer {
         &self.token_issuer
     }
@@ -121,32 +118,31 @@ impl Cluster {
         self.nodes.iter().map(|node| node.addresses.http.clone()).collect()
     }
 
-    /// For whoever must tell one life of a node from the next.
+    /// The start counters, which distinguish one incarnation of a node from the next.
     pub fn starts(&self) -> StartCounters {
         Arc::clone(&self.starts)
     }
 
-    /// Couriers for one node each.
+    /// One operator client per node.
     pub fn operator_clients(&self) -> Vec<OperatorClient> {
         self.nodes.iter().map(|node| node.client.clone()).collect()
     }
 
-    /// Where logs are written.
+    /// The directory of the node logs.
     pub fn logs(&self) -> &Path {
         &self.logs
     }
 
-    /// The volume of a node.
     pub fn volume(&self, node: usize) -> &Volume {
         &self.nodes[node].volume
     }
 
-    /// The process of a node that runs.
+    /// The node's process; fails if the node is not running.
     pub fn process(&mut self, node: usize) -> anyhow::Result<&mut Process> {
         self.nodes[node].process.as_mut().context("the node does not run")
     }
 
-    /// Starts a node that does not run, with what is on its volume.
+    /// Starts a stopped node with the data on its volume.
     pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
         let tls = self.dir.join(format!("tls-{node}"));
         let Node { addresses, volume, .. } = &self.nodes[node];
@@ -166,7 +162,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// From now on the clock of `node` is so many seconds off; it notices within a second.
+    /// Offsets the clock of `node` by `seconds`; takes effect within a second.
     pub fn set_clock(&self, node: usize, seconds: i64) -> anyhow::Result<()> {
         let (file, temp_file) = (self.clock_file(node), self.dir.join("clock"));
         std::fs::write(&temp_file, format!("{seconds:+}\n")).context("write how far a clock is off")?;
@@ -177,7 +173,7 @@ impl Cluster {
         self.dir.join(format!("clock-{node}"))
     }
 
-    /// Ends a node with signal 9, if it runs.
+    /// Kills a node with SIGKILL, if it is running.
     pub fn kill(&mut self, node: usize) {
         if let Some(process) = self.nodes[node].process.take() {
             drop(process);
@@ -185,7 +181,7 @@ impl Cluster {
         }
     }
 
-    /// Tells all nodes to stop and waits until they have, so that they write what they hold in memory.
+    /// Stops all nodes with SIGTERM and waits for them to exit, so that they flush their in-memory state.
     pub fn stop(&mut self) -> anyhow::Result<()> {
         for node in self.node_indices() {
             self.process(node)?.signal("TERM")?;
@@ -197,18 +193,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fails when a node that should run has ended.
+    /// Fails if a node has exited unexpectedly.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         let mut processes = self.nodes.iter_mut().filter_map(|node| node.process.as_mut());
         processes.try_for_each(Process::expect_running)
     }
 
-    /// What a node says of itself.
     pub async fn status(&self, node: usize) -> anyhow::Result<NodeStatus> {
         Ok(self.nodes[node].client.status().await?)
     }
 
-    /// The node that leads in the highest term, with that term.
+    /// Waits for a leader, and returns the one with the highest term together with that term.
     pub async fn leader(&self) -> anyhow::Result<(usize, u64)> {
         eventually("a node leads", async || {
             let mut leaders = Vec::new();
@@ -225,7 +220,7 @@ impl Cluster {
         .await
     }
 
-    /// Waits until every node is ready, and can answer as the whole cluster does.
+    /// Waits until every node reports that it is ready to serve requests.
     pub async fn wait_ready(&mut self) -> anyhow::Result<()> {
         for node in self.node_indices() {
             let http = self.nodes[node].addresses.http.clone();
@@ -240,7 +235,7 @@ impl Cluster {
     }
 }
 
-/// The library of the Debian package `faketime`, in the folder of this machine's kind.
+/// Finds libfaketime (Debian package `faketime`) in the multiarch directory under `/usr/lib`.
 fn find_faketime_library() -> anyhow::Result<PathBuf> {
     let entries = std::fs::read_dir("/usr/lib").context("list /usr/lib")?;
     let libraries = entries.filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")));
@@ -250,7 +245,7 @@ fn find_faketime_library() -> anyhow::Result<PathBuf> {
         .context("libfaketimeMT.so.1 is not below /usr/lib: install the Debian package libfaketime")
 }
 
-/// Polls until `look` succeeds; fails with what it said last.
+/// Polls `check` until it succeeds; after `WAIT_TIMEOUT`, fails with its last error.
 pub async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {

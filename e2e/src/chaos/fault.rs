@@ -1,4 +1,4 @@
-//! The kinds of faults, and how often each was done and had an effect.
+//! The fault kinds, and counts of how often each was injected and had an effect.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -53,43 +53,43 @@ pub enum FaultKind {
     ClockStep,
 }
 
-/// How often a kind was done, and how often it was seen to do something.
+/// How often a fault kind was injected, and how often that had an observable effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FaultCount {
-    /// Done.
+    /// Number of injections.
     pub done: usize,
-    /// With an effect.
+    /// Number of injections with an observable effect.
     pub effective: usize,
 }
 
-/// The counts of all kinds that were asked for.
+/// Injection counts for each fault kind of a run.
 #[derive(Clone, Debug, Default)]
 pub struct FaultTally(BTreeMap<FaultKind, FaultCount>);
 
 impl FaultTally {
-    /// Nothing was done yet of these.
+    /// Creates a tally with zero counts for `kinds`.
     pub fn new(kinds: &[FaultKind]) -> Self {
         Self(kinds.iter().map(|kind| (*kind, FaultCount::default())).collect())
     }
 
-    /// Counts one.
+    /// Records one injection of `kind`.
     pub fn record(&mut self, kind: FaultKind, is_effective: bool) {
         let count = self.0.entry(kind).or_default();
         count.done += 1;
         count.effective += usize::from(is_effective);
     }
 
-    /// The kinds that were asked for.
+    /// The fault kinds of the run.
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.0.keys().copied()
     }
 
-    /// Faults that were done.
+    /// Total number of injections.
     pub fn total_injections(&self) -> usize {
         self.0.values().map(|count| count.done).sum()
     }
 
-    /// Kinds that never had an effect: the run says nothing about them.
+    /// The kinds that never had an effect, so the run proves nothing about them.
     pub fn ineffective_kinds(&self) -> Vec<FaultKind> {
         let ineffective = self.0.iter().filter(|(_, count)| count.effective == 0);
         ineffective.map(|(kind, _)| *kind).collect()

@@ -1,4 +1,4 @@
-//! What the cluster has in the end: the versions of every key by their histories, held against the audit trail.
+//! Reads the cluster's final state from the history of every key, and cross-checks it against the audit trail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,13 +10,14 @@ use super::oracle::{FinalState, StoredVersion, Violation, ViolationKind};
 use super::requests;
 use crate::harness::http;
 
-/// A clock that is off by less may lead.
+/// A node whose clock is off by less than this may still lead.
 const MAX_CLOCK_SKEW: Duration = Duration::from_mins(2);
 
 /// Log index and digest of each version of each key.
 type Digests = BTreeMap<(String, u64), (u64, Option<String>)>;
 
-/// Reads everything from one node, linearizably. Of these requests people were told that they are `published`.
+/// Reads the final state linearizably from one node and checks it. `published` holds the IDs of the requests that were
+/// reported as published.
 pub async fn read(
     address: &str,
     api_key: &str,
@@ -37,7 +38,7 @@ pub async fn read(
     Ok((final_state, violations))
 }
 
-/// The lines of the audit export.
+/// Fetches the audit export as lines.
 async fn fetch_audit_export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
     let path = "/api/v1/audit?consistency=linearizable";
     let mut stream = requests::open_stream(address, api_key, path, "accept: application/x-ndjson\r\n").await?;
@@ -48,7 +49,7 @@ async fn fetch_audit_export(address: &str, api_key: &str) -> anyhow::Result<Vec<
     Ok(lines)
 }
 
-/// What the audit trail says of values, and what is wrong with it.
+/// Verifies the audit export; returns the versions that it records and any violations.
 fn verify_audit_export(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
     let report = confman_audit_verifier::verify(lines.concat().as_bytes(), None).context("verify the export")?;
     let problems = report
@@ -88,7 +89,8 @@ fn verify_audit_export(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violati
     Ok((found, violations))
 }
 
-/// Each of the requests took effect, and once only. Whether enough people had approved it, [`confman_audit_verifier::verify`] has looked.
+/// Checks that each published request took effect exactly once. [`confman_audit_verifier::verify`] checks the
+/// approvals.
 fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Result<Vec<Violation>> {
     let mut effects: BTreeMap<String, usize> = BTreeMap::new();
     for line in lines {
@@ -117,7 +119,7 @@ fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Re
     Ok(lost.chain(repeated).collect())
 }
 
-/// Every version that is there has one event that tells of it, and the other way round.
+/// Checks that stored versions and audit events correspond one to one.
 fn compare(audited: &Digests, stored: &Digests) -> Vec<Violation> {
     let all = audited
         .keys()
@@ -129,7 +131,7 @@ fn compare(audited: &Digests, stored: &Digests) -> Vec<Violation> {
         .collect()
 }
 
-/// The versions of one key, oldest first.
+/// Fetches the versions of one key, oldest first.
 async fn fetch_history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec<StoredVersion>, Digests)> {
     let (mut changes, mut digests, mut cursor) = (Vec::new(), Digests::new(), String::new());
     loop {

@@ -1,4 +1,4 @@
-//! What clients asked for and what they were told, with the times of both.
+//! The history of a run: each client operation with its outcome and its start and end times.
 
 pub use crate::compat::chaos_history::*;
 use std::collections::BTreeMap;
@@ -6,85 +6,74 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What a client asks of a key. Every value that is written is written once only.
+/// An operation on a key. Every written value is unique, so a value identifies its write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Write this value; where a version is named, only if it is live.
+    /// Writes the value; if a version is given, only while that version is live.
     Put(String, Option<u64>),
-    /// Delete the key; where a version is named, only if it is live.
+    /// Deletes the key; if a version is given, only while that version is live.
     Delete(Option<u64>),
     /// Read with `consistency=linearizable`.
     Read,
-    /// Read what the node has.
+    /// Reads the node's local state, which may be stale.
     ReadStale,
 }
 
-/// A version that is live, and its value.
+/// The live version of a key and its value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LiveVersion {
-    /// 1, 2, 3 … per key.
     pub version: u64,
-    /// What was written.
     pub value: String,
 }
 
-/// What the client was told.
+/// The result of an operation, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It made this version, at this log index.
-    Written {
-        /// The version.
-        version: u64,
-        /// Its place in the log.
-        index: u64,
-    },
-    /// This was live as of this log index; none of a key that is not there.
+    /// The write created `version` at log index `index`.
+    Written { version: u64, index: u64 },
+    /// The read returned `live` as of log index `index`.
     Seen {
-        /// What was live.
+        /// `None` if the key does not exist.
         live: Option<LiveVersion>,
-        /// `Confman-Index` of the answer.
+        /// The response's `Confman-Index` header.
         index: u64,
     },
-    /// Another version is live than the one that was named.
+    /// The write's expected version is not the live one.
     Mismatch,
-    /// There is nothing to delete.
+    /// The key to delete does not exist.
     Absent,
-    /// Nothing was changed, says the answer, or nothing was sent.
+    /// Definitely not applied: the response says so, or the request was never sent.
     Refused(String),
-    /// It may have happened, may happen yet, or never.
+    /// The operation may have been applied, may still be applied, or may never be.
     Unknown(String),
 }
 
-/// One call of a client.
+/// One client operation, including its retries.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// Which client, 0, 1, 2 …
+    /// Index of the client.
     pub client: usize,
-    /// The node that was asked, and how often it had been started by then.
+    /// Index of the target node, and its start counter, which identifies the node's incarnation.
     pub node: (usize, u32),
-    /// The key.
     pub key: String,
-    /// What was asked for.
     pub action: Action,
-    /// When it was sent.
+    /// When the request was sent, relative to the start of the history.
     pub invoked: Duration,
-    /// When the answer was there.
+    /// When the client received the response or gave up.
     pub completed: Duration,
-    /// How often it was sent again, since no answer came.
+    /// Number of retries after an unknown outcome.
     pub repeats: usize,
-    /// The answer.
     pub outcome: Outcome,
 }
 
 impl Action {
-    /// True if it changes something when it succeeds.
     pub fn is_write(&self) -> bool {
         matches!(self, Self::Put(..) | Self::Delete(_))
     }
 }
 
 impl Operation {
-    /// The value that it writes.
+    /// The value that a `Put` writes.
     pub fn value(&self) -> Option<&str> {
         match &self.action {
             Action::Put(value, _) => Some(value),
@@ -92,22 +81,22 @@ impl Operation {
         }
     }
 
-    /// True if it was sent before `other` was and answered by then.
+    /// Whether this operation completed before `other` was invoked.
     pub fn is_before(&self, other: &Self) -> bool {
         self.completed < other.invoked
     }
 
-    /// How long it took to be answered.
+    /// The operation's latency.
     pub fn latency(&self) -> Duration {
         self.completed.saturating_sub(self.invoked)
     }
 
-    /// True if nobody knows what became of it.
+    /// Whether the outcome is unknown.
     pub fn is_unknown(&self) -> bool {
         matches!(self.outcome, Outcome::Unknown(_))
     }
 
-    /// True if it was in flight, or answered, in this span of time.
+    /// Whether the operation overlaps the interval `from..=to`.
     pub fn overlaps(&self, (from, to): (Duration, Duration)) -> bool {
         self.invoked <= to && self.completed >= from
     }
@@ -130,7 +119,7 @@ impl fmt::Display for Operation {
     }
 }
 
-/// Takes down operations; its clones write the same history.
+/// Records operations; clones share one history.
 #[derive(Clone, Debug)]
 pub struct Recorder {
     started: Instant,
@@ -138,7 +127,7 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// A history that begins now.
+    /// Starts an empty history; times are measured from now.
     pub fn start() -> Self {
         Self {
             started: Instant::now(),
@@ -151,17 +140,16 @@ impl Recorder {
         self.started.elapsed()
     }
 
-    /// Adds an operation.
     pub fn add(&self, operation: Operation) {
         self.lock().push(operation);
     }
 
-    /// Everything so far.
+    /// A copy of the operations recorded so far.
     pub fn operations(&self) -> Vec<Operation> {
         self.lock().clone()
     }
 
-    /// How many of the operations so far `hold`.
+    /// Counts the recorded operations that satisfy `predicate`.
     pub fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
         self.lock()
             .iter()
@@ -175,7 +163,7 @@ impl Recorder {
     }
 }
 
-/// The operations of each key, in the order in which they were sent.
+/// Groups operations by key, each group sorted by invocation time.
 pub fn group_by_key(operations: &[Operation]) -> BTreeMap<&str, Vec<&Operation>> {
     let mut keys: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations {

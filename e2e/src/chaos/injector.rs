@@ -1,4 +1,4 @@
-//! Does faults to a cluster, one after the other, and looks whether each of them did something.
+//! The fault injector: applies faults to a cluster one at a time, and checks that each had an observable effect.
 
 use std::time::{Duration, Instant};
 
@@ -17,53 +17,52 @@ use super::requests;
 use super::tracer::Tracer;
 pub use crate::compat::chaos_injector::*;
 
-/// Longest wait for the effect of a fault that lasts.
+/// How long to wait for an ongoing fault to show its effect.
 const EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// An answer that takes longer than this was held up by something.
+/// A slower response counts as delayed by the fault.
 const SLOW_RESPONSE_THRESHOLD: Duration = Duration::from_millis(700);
-/// A node whose disk failed has to end within this.
+/// A node must exit within this time after a failed sync.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// The least that a clock is off, in seconds, and the most; and that of a machine whose clock was never set.
+/// Clock offsets range from the minimum to the maximum; the unset offset simulates a machine whose clock was never set.
 const MIN_CLOCK_STEP_SECS: i64 = 60;
 const MAX_CLOCK_STEP_SECS: i64 = 7_200;
 const UNSET_CLOCK_OFFSET_SECS: i64 = 5 * 365 * 86_400;
-/// What the slow disk adds to each sync.
+/// Latency that the slow disk adds to each sync.
 pub(super) const SLOW_SYNC_DELAY: Duration = Duration::from_millis(200);
 
-/// Whoever does the faults.
+/// Injects faults into a cluster; the "nemesis" in Jepsen's terms.
 pub struct FaultInjector<'c> {
-    /// The victims.
     pub cluster: &'c mut Cluster,
-    /// What the clients notice.
+    /// The clients' history, in which the effects of faults show up.
     pub recorder: Recorder,
-    /// Who leads.
+    /// Detects leader changes.
     pub monitor: &'c Monitor,
-    /// Chooses victims and times.
+    /// Chooses target nodes and durations.
     pub random: Random,
-    /// Whether a fault may be done while another one goes on.
+    /// Whether a background fault may be active during another fault.
     pub in_pairs: bool,
-    /// What was done so far.
+    /// Injection counts so far.
     pub tally: FaultTally,
-    /// From when to when each fault was done.
+    /// Start and end of each injected fault.
     pub spans: Vec<FaultSpan>,
-    /// Promises that were seen to be broken.
+    /// Violations detected while injecting faults.
     pub violations: Vec<Violation>,
-    /// Says what it does.
+    /// Prints a progress line.
     pub say: fn(&str),
 }
 
-/// What shows that a fault had an effect.
+/// Evidence that a fault had an effect.
 #[derive(Clone, Debug)]
 enum Evidence {
-    /// Somebody leads in a higher term than this.
+    /// A leader was elected in a term higher than this one.
     NewTerm(u64),
-    /// A call at one of these nodes, in flight after this time, failed or was held up.
+    /// A request to one of these nodes, in flight after this time, failed or was slow.
     Disruption(Vec<usize>, Duration),
-    /// A call since this time was refused because a volume is full.
+    /// A request sent after this time was rejected because a volume is full.
     StorageFull(Duration),
 }
 
-/// Seconds that a clock is off, either way.
+/// Returns a random clock offset in seconds, positive or negative.
 pub(super) fn random_clock_step(random: &mut Random) -> i64 {
     let range = u64::try_from(MAX_CLOCK_STEP_SECS - MIN_CLOCK_STEP_SECS).unwrap_or(1);
     let step = MIN_CLOCK_STEP_SECS + i64::try_from(random.below(range)).unwrap_or(0);
@@ -76,7 +75,7 @@ pub(super) fn random_clock_step(random: &mut Random) -> i64 {
 }
 
 impl FaultInjector<'_> {
-    /// Does one fault and lets the cluster recover, wholly or in part.
+    /// Injects one fault, then lets the cluster recover fully or partly.
     pub async fn inject_and_recover(&mut self, kind: FaultKind) -> anyhow::Result<()> {
         let started = Instant::now();
         let background_fault = if self.in_pairs {
@@ -103,7 +102,7 @@ impl FaultInjector<'_> {
 
     async fn inject(&mut self, kind: FaultKind) -> anyhow::Result<bool> {
         if matches!(kind, FaultKind::LostVolume) {
-            // A majority must be there while one node is replaced.
+            // The other nodes must have a quorum while one node is replaced.
             self.cluster.wait_ready().await?;
         }
         let (leader, term) = self.cluster.leader().await?;
@@ -168,7 +167,7 @@ impl FaultInjector<'_> {
         }
     }
 
-    /// As many nodes as may fail, `node` among them, and the others.
+    /// Splits the nodes into the largest minority that includes `node`, and the rest of `others`.
     fn minority_with(&mut self, node: usize, others: &[usize]) -> (Vec<usize>, Vec<usize>) {
         let mut others = others.to_vec();
         self.random.shuffle(&mut others);
@@ -198,7 +197,7 @@ impl FaultInjector<'_> {
         }
     }
 
-    /// Waits until a sign shows, but not for ever.
+    /// Waits for `evidence`; returns `false` if it does not appear within `timeout`.
     async fn wait_for_evidence(&self, evidence: &Evidence, timeout: Duration) -> bool {
         let deadline = Instant::now() + timeout;
         while Instant::now() < deadline {
@@ -210,7 +209,7 @@ impl FaultInjector<'_> {
         self.has_observed(evidence)
     }
 
-    /// Lets a fault last a little longer than it must.
+    /// Keeps the fault active for a random extra time of up to 1.5 s.
     async fn prolong_fault(&mut self) {
         let millis = self.random.below(1_500);
         tokio::time::sleep(Duration::from_millis(millis)).await;
@@ -228,7 +227,7 @@ impl FaultInjector<'_> {
         for node in nodes {
             self.cluster.start_node(*node)?;
         }
-        // Whoever was killed serves again: only then the kill was one that could be survived.
+        // The kill only counts as survived once the killed nodes serve again.
         self.cluster.wait_ready().await?;
         Ok(is_observed)
     }
@@ -238,7 +237,7 @@ impl FaultInjector<'_> {
         let millis = 500 + self.random.below(4_500);
         tokio::time::sleep(Duration::from_millis(millis)).await;
         self.cluster.process(node)?.signal("CONT")?;
-        // What was held up is answered, or given up, soon after.
+        // Delayed requests complete or time out soon after the node resumes.
         for evidence in candidates {
             if self.wait_for_evidence(evidence, Duration::from_secs(3)).await {
                 return Ok(true);
@@ -314,7 +313,8 @@ impl FaultInjector<'_> {
         self.cluster.start_node(node)
     }
 
-    /// A node that runs may have room in the files that it has open; one that starts needs new ones.
+    /// Restarts `node` on a completely full volume. A running node may have space left in its open files; a starting
+    /// one needs new files.
     async fn restart_on_full_volume(&mut self, node: usize) -> anyhow::Result<bool> {
         self.cluster.volume(node).fill_completely()?;
         self.prolong_fault().await;
@@ -339,7 +339,7 @@ impl FaultInjector<'_> {
         Ok(is_observed)
     }
 
-    /// Cuts the power of these nodes at once and starts them with what is on their disks.
+    /// Cuts the power of `nodes` at once and restarts them from disk. Returns whether unsynced data was lost.
     pub(super) async fn cut_power(&mut self, nodes: &[usize]) -> anyhow::Result<bool> {
         for node in nodes {
             self.cluster.volume(*node).prepare_power_cut()?;
@@ -377,7 +377,8 @@ impl FaultInjector<'_> {
     }
 
     async fn step_clock(&mut self, node: usize) -> anyhow::Result<bool> {
-        // Back, then ahead: the `Date` of answers never goes back, so only the second step shows that the node hears of them.
+        // Step back, then forward: the `Date` header never goes back, so only the second step shows that the node sees
+        // the offsets.
         let step = random_clock_step(&mut self.random).abs();
         for seconds in [-step, step] {
             self.cluster.set_clock(node, seconds)?;
@@ -390,7 +391,7 @@ impl FaultInjector<'_> {
             >= MIN_CLOCK_STEP_SECS / 2)
     }
 
-    /// Every link is whole and every clock is right.
+    /// Restores all links and clocks.
     fn clear_faults(&self) -> anyhow::Result<()> {
         self.cluster.network.heal()?;
         self.cluster
@@ -398,7 +399,7 @@ impl FaultInjector<'_> {
             .try_for_each(|node| self.cluster.set_clock(node, 0))
     }
 
-    /// Nothing is in the way of the cluster any more; waits until it works again.
+    /// Clears all faults and waits until the cluster is ready again.
     pub async fn heal(&mut self) -> anyhow::Result<()> {
         self.clear_faults()?;
         self.cluster.wait_ready().await

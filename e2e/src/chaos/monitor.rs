@@ -1,7 +1,7 @@
-//! In which terms somebody leads: every node is asked again and again.
+//! Polls every node to record the Raft terms that had a leader.
 //!
-//! Two nodes may lead in one term, one after the other: openraft orders leaderships by term and node. That they make no fork
-//! shows in what they wrote, and the simulation looks at each leadership.
+//! Two nodes may lead in one term, one after the other, because openraft orders leaderships by term and node. Their
+//! writes show that the log does not fork, and the simulation checks each leadership.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,17 +13,16 @@ use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
 
-/// How often a node is asked.
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
-/// Asks until it is dropped.
+/// Polls the nodes until it is dropped.
 pub struct Monitor {
     terms: Arc<Mutex<BTreeSet<u64>>>,
     _tasks: JoinSet<()>,
 }
 
 impl Monitor {
-    /// Begins to ask the nodes of `cluster`.
+    /// Starts polling the nodes of `cluster`.
     pub fn start(cluster: &Cluster) -> Self {
         let terms: Arc<Mutex<BTreeSet<u64>>> = Arc::default();
         let mut tasks = JoinSet::new();
@@ -33,7 +32,7 @@ impl Monitor {
         Self { terms, _tasks: tasks }
     }
 
-    /// The highest term that somebody led in.
+    /// The highest term in which a leader was observed, or 0.
     pub fn term(&self) -> u64 {
         let terms = self.terms.lock().unwrap_or_else(PoisonError::into_inner);
         terms.last().copied().unwrap_or(0)

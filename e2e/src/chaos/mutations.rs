@@ -1,5 +1,5 @@
-//! Mistakes that are planted in the nodes, one after the other: that runs find nothing is worth something only if they would
-//! find these.
+//! Mutation tests for the chaos checks: builds the nodes with known bugs and verifies that a run catches each one.
+//! Without this, a clean run would prove little.
 
 use std::path::Path;
 
@@ -14,15 +14,15 @@ pub use crate::compat::chaos_mutations::*;
 /// A patch of `e2e/mutations`, and the violation that it causes.
 struct Mutation {
     name: &'static str,
-    /// Faults that bring it out.
+    /// Faults that expose the mutation.
     kinds: &'static [FaultKind],
     symptom: Symptom,
 }
 
 enum Symptom {
-    /// One of these promises is broken.
+    /// One of these guarantees is violated.
     Violates(&'static [ViolationKind]),
-    /// A node refuses to run with these words.
+    /// A node refuses to start with this message.
     StartupError(&'static str),
 }
 
@@ -72,7 +72,7 @@ pub async fn run_all_mutations(_: &Path, seed: u64) -> anyhow::Result<()> {
 /// Runs `plan` with the faults that expose the mutation `name`, which the nodes must have been built with.
 ///
 /// # Errors
-/// If it is not noticed, with what was found instead.
+/// If the mutation is not caught; the error says what was found instead.
 pub async fn expect_mutation_caught(name: &str, plan: Plan, dir: &Path) -> anyhow::Result<()> {
     let mutation = MUTATIONS.iter().find(|mutation| mutation.name == name);
     let mutation = mutation.with_context(|| format!("there is no mistake {name}"))?;

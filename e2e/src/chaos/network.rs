@@ -1,4 +1,4 @@
-//! The network of a run: each node in a network namespace of its own, all of them and the clients on one bridge.
+//! The network of a run: one network namespace per node, joined with the clients on one bridge.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -8,28 +8,28 @@ use anyhow::Context as _;
 use super::sandbox::{run, run_command};
 pub use crate::compat::chaos_network::*;
 
-/// Where the clients are.
+/// The bridge's address, which the clients use.
 const BRIDGE_ADDRESS: &str = "10.77.0.254/24";
 
-/// The namespaces, which end with the room that they are in.
+/// The nodes' network namespaces, which are removed with the sandbox.
 #[derive(Debug)]
 pub struct Network {
     nodes: usize,
 }
 
-/// How packets from one node do not reach another.
+/// How a partition blocks packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartitionMode {
-    /// They vanish.
+    /// Packets are dropped silently.
     Drop,
-    /// They are answered with a reset.
+    /// Packets are answered with a TCP reset.
     Reset,
 }
 
 impl Network {
-    /// Lays cables for so many nodes. To be called in a room of its own.
+    /// Creates the bridge, and a namespace and veth pair per node. Must be called inside the sandbox.
     pub fn create(nodes: usize) -> anyhow::Result<Self> {
-        // Names of namespaces are files, and other rooms have the same ones.
+        // Namespace names are files in `/run/netns`; a private tmpfs avoids collisions with other sandboxes.
         std::fs::create_dir_all("/run/netns").context("create /run/netns")?;
         run("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"])?;
         run("ip", ["link", "set", "lo", "up"])?;
@@ -50,9 +50,9 @@ impl Network {
         Ok(Self { nodes })
     }
 
-    /// The command that runs `command` where `node` is.
+    /// Wraps `command` so that it runs in the network namespace of `node`.
     pub fn wrap_command(node: usize, command: &Command) -> Command {
-        // It becomes the command: the process has the same id. Unlike `ip netns exec` it copies no mounts.
+        // `nsenter` execs the command, so the PID stays the same. Unlike `ip netns exec`, it copies no mounts.
         let mut nsenter = Command::new("nsenter");
         nsenter
             .arg(format!("--net=/run/netns/{}", namespace(node)))
@@ -61,7 +61,7 @@ impl Network {
         nsenter
     }
 
-    /// From now on nothing that one of `cuts` sends (the first of each pair) reaches the other (the second).
+    /// Blocks traffic for each `(from, to)` pair in `cuts`, in that direction only.
     pub fn partition(cuts: &[(usize, usize)], how: PartitionMode) -> anyhow::Result<()> {
         let verdict = match how {
             PartitionMode::Drop => "counter drop",
@@ -79,7 +79,7 @@ impl Network {
         Ok(())
     }
 
-    /// Packets that did not arrive since the last heal.
+    /// Number of packets blocked since the last `heal`.
     pub fn lost_packets(&self) -> anyhow::Result<u64> {
         let mut packets = 0;
         for node in 0..self.nodes {
@@ -97,7 +97,7 @@ impl Network {
         Ok(packets)
     }
 
-    /// From now on `node` sends no more than 256 kbit/s.
+    /// Limits the outbound traffic of `node` to 256 kbit/s.
     pub fn slow_down(node: usize) -> anyhow::Result<()> {
         let discipline = ["root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", "400ms"];
         run_command(&mut Self::wrap_command(
@@ -109,7 +109,7 @@ impl Network {
         Ok(())
     }
 
-    /// Packets that `node` had to hold back.
+    /// Number of packets that the rate limit of `node` has delayed.
     pub fn delayed_packets(node: usize) -> anyhow::Result<u64> {
         let show = ["-s", "qdisc", "show", "dev", "eth0"];
         let stats = run_command(&mut Self::wrap_command(node, Command::new("tc").args(show)))?;
@@ -118,14 +118,14 @@ impl Network {
         Ok(overlimits.and_then(|count| count.parse().ok()).unwrap_or(0))
     }
 
-    /// Everything arrives again.
+    /// Removes all partitions and rate limits.
     pub fn heal(&self) -> anyhow::Result<()> {
         for node in 0..self.nodes {
             run_command(&mut Self::wrap_command(
                 node,
                 Command::new("nft").args(["flush", "ruleset"]),
             ))?;
-            // Fails where nothing is slowed down.
+            // Fails harmlessly if the node has no rate limit.
             let _ = run_command(&mut Self::wrap_command(
                 node,
                 Command::new("tc").args(["qdisc", "del", "dev", "eth0", "root"]),
@@ -135,7 +135,7 @@ impl Network {
     }
 }
 
-/// The address of a node.
+/// The IP address of a node.
 pub fn node_ip(node: usize) -> String {
     format!("10.77.0.{}", node + 1)
 }
@@ -144,7 +144,7 @@ fn namespace(node: usize) -> String {
     format!("node{node}")
 }
 
-/// Both ways between every node of one side and every node of the other.
+/// Returns the `(from, to)` pairs between two groups of nodes, in both directions.
 pub fn links_between(one: &[usize], other: &[usize]) -> Vec<(usize, usize)> {
     let pairs = one.iter().flat_map(|a| other.iter().map(|b| (*a, *b)));
     pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect()

@@ -1,4 +1,4 @@
-//! The judge of a history: what clients were told, held against what the cluster has in the end.
+//! Checks a history: compares the responses that clients received with the cluster's final state.
 
 mod linearizable;
 mod reads;
@@ -13,58 +13,58 @@ use std::fmt;
 use super::history::{Operation, group_by_key};
 pub use crate::compat::chaos_oracle::*;
 
-/// A promise that was broken.
+/// The guarantee that was violated. I1, I2 and so on are invariant numbers; `node/sim/src/invariants` checks most of
+/// them too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ViolationKind {
-    /// A write that was acknowledged is not there (I1).
+    /// An acknowledged write is missing (I1).
     LostWrite,
-    /// The versions of a key are not 1, 2, 3 … in the order of the log (I5).
+    /// The versions of a key are not 1, 2, 3 … in log order (I5).
     VersionGap,
-    /// Two writes were told the same version, or one was told another than it has (I5).
+    /// Two writes were acknowledged with the same version, or a write with a version other than its stored one (I5).
     DuplicatedVersion,
-    /// There is a value that nobody wrote.
+    /// A value exists that no client wrote.
     Phantom,
-    /// A write that was refused is there (I11).
+    /// A rejected write was applied (I11).
     RefusedWriteHappened,
-    /// A write came before one that was acknowledged before it was sent (I2).
+    /// A write was ordered before one that had been acknowledged before it was sent (I2).
     WritesReordered,
-    /// A linearizable read was older than what was acknowledged or seen before it was sent (I2).
+    /// A linearizable read returned data older than what was acknowledged or read before it was sent (I2).
     StaleRead,
-    /// A read was of a version that nobody had sent yet (I2).
+    /// A read returned a value whose write had not been sent yet (I2).
     ReadFromTheFuture,
-    /// A read was of no version that there is, or of another value than that version has.
+    /// A read returned a version that does not exist, or the wrong value for its version.
     WrongValue,
-    /// A read was of an older state than that of the log index that it named.
+    /// A read returned state older than the log index that it reported.
     OlderThanItsIndex,
-    /// A node answered with an older index than before (stale reads).
+    /// A node's stale read reported a lower index than an earlier one.
     IndexWentBack,
-    /// No order of the operations explains the answers.
+    /// No sequential order of the operations explains the responses.
     NotLinearizable,
-    /// Two nodes have different states at the same index (I4).
+    /// Divergence: two nodes have different states at the same index (I4).
     ReplicasDiffer,
-    /// The audit trail does not verify, or is not that of the accepted changes (I9).
+    /// The audit trail does not verify, or does not match the accepted changes (I9).
     AuditBroken,
-    /// A change has a time that is yet to come: a leader with a wrong clock wrote.
+    /// A change has a timestamp in the future: a leader with a wrong clock accepted a write.
     TimeRanAhead,
-    /// A watch did not tell of each change once and in order (I10).
+    /// A watch did not deliver each change exactly once and in order (I10).
     WatchBroken,
-    /// After a restart of all nodes the state is another (I12).
+    /// The state changed across a restart of all nodes (I12).
     RestartChangedState,
-    /// A node whose disk failed went on.
+    /// A node kept running after a disk sync failed.
     SurvivedFailedSync,
 }
 
-/// A broken promise, and what shows it.
+/// A violated guarantee with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which promise.
+    /// The guarantee that was violated.
     pub broken: ViolationKind,
-    /// The evidence.
+    /// The operations or state that show the violation, as text.
     pub evidence: String,
 }
 
 impl Violation {
-    /// Says that `broken` is shown by `evidence`.
     pub fn new(broken: ViolationKind, evidence: impl Into<String>) -> Self {
         let evidence = evidence.into();
         Self { broken, evidence }
@@ -77,32 +77,30 @@ impl fmt::Display for Violation {
     }
 }
 
-/// A version that the cluster has in the end.
+/// One version of a key in the cluster's final state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredVersion {
-    /// 1, 2, 3 … per key.
     pub version: u64,
-    /// Log index of it.
+    /// The log index that created this version.
     pub index: u64,
-    /// The value; none of a deletion.
+    /// `None` for a deletion.
     pub value: Option<String>,
 }
 
-/// What the cluster has in the end: the versions of each key, oldest first.
+/// The cluster's final state: the versions of each key, oldest first.
 pub type FinalState = BTreeMap<String, Vec<StoredVersion>>;
 
-/// What became of judging.
+/// The result of checking a history.
 #[derive(Clone, Debug, Default)]
 pub struct CheckResult {
-    /// Every broken promise that was found.
     pub violations: Vec<Violation>,
-    /// Keys whose history was put in order by search.
+    /// Number of keys whose history was shown to be linearizable.
     pub ordered: usize,
-    /// Keys whose history was too long for that.
+    /// Number of keys for which the linearizability search hit its step limit.
     pub undecided: usize,
 }
 
-/// Judges `operations` by what the cluster has in the end.
+/// Checks `operations` against the cluster's final state.
 pub fn check_history(operations: &[Operation], final_state: &FinalState) -> CheckResult {
     let mut result = CheckResult::default();
     let keys = group_by_key(operations);

@@ -1,5 +1,5 @@
-//! People who ask for changes that others must approve, and approve them, at all nodes. They also try what they may not: to
-//! approve their own change, to approve twice, to approve other content than there is.
+//! Simulated users who submit and approve publish requests on all nodes. They also attempt forbidden approvals: of
+//! their own request, twice, and with a wrong digest.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,20 +16,19 @@ use super::requests;
 use crate::harness::http::{Connection, post};
 use crate::harness::people::TokenIssuer;
 
-/// Where their keys are.
+/// The config namespace that holds the publishers' keys.
 pub const NAMESPACE: &str = "/governed";
-/// Everybody may ask and approve; two others must approve.
+/// Every user may submit and approve; a request needs two approvals from other users.
 const USERS: [&str; 4] = ["ada", "ben", "cyd", "dan"];
 const REQUIRED_APPROVALS: u8 = 2;
-/// Requests that are decided at the same time, and the keys that they are about.
+/// Number of requests under review at a time; they compete for `KEYS` keys.
 const CONCURRENT_REQUESTS: usize = 2;
 const KEYS: usize = 3;
-/// How long they wait for an answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
-/// Longest pause between two requests, in milliseconds.
+/// Maximum delay between two publish requests.
 const MAX_DELAY_MS: u64 = 300;
 
-/// People at work.
+/// Handle to the running publishers.
 pub struct Publishers {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<BTreeSet<String>>,
@@ -42,10 +41,10 @@ struct Publisher {
 }
 
 impl Publishers {
-    /// Makes their namespace and lets them work.
+    /// Creates the governed namespace and starts the publishers.
     ///
     /// # Errors
-    /// If there can be no such namespace.
+    /// If the namespace cannot be created.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let people = USERS.map(|name| format!("user:{}/{name}", TokenIssuer::REALM));
         // Other clients write directly in `/`, which is refused if a reviewed namespace inherits the keys.
@@ -70,10 +69,10 @@ impl Publishers {
         Ok(Self { stop, tasks })
     }
 
-    /// Lets everybody finish what they are at; the requests that they were told are published.
+    /// Stops the publishers after their current request, and returns the IDs of the requests reported as published.
     ///
     /// # Errors
-    /// If one of them failed.
+    /// If a publisher task failed.
     pub async fn stop(mut self) -> anyhow::Result<BTreeSet<String>> {
         self.stop.store(true, Ordering::Relaxed);
         let mut published = BTreeSet::new();
@@ -98,7 +97,7 @@ impl Publisher {
         published
     }
 
-    /// One request, from its submission on; its id if somebody was told that it is published.
+    /// Submits one request and has it approved; returns its ID if a response reported it as published.
     async fn publish(&mut self, number: u64) -> Option<String> {
         let author = self.random.index(USERS.len());
         // One key, or a change set of two.
@@ -108,7 +107,7 @@ impl Publisher {
         let change = json!({"namespace": NAMESPACE, "changes": changes.collect::<Vec<_>>()});
         let submitted = self.post_as(author, "/api/v1/publish-requests", &change).await?;
         let (id, digest) = (submitted["id"].as_str()?.to_owned(), submitted["digest"].clone());
-        // Everybody, the author too, and one of them twice.
+        // Every user approves, including the author, and one of them twice.
         let mut approvers: Vec<_> = (0..USERS.len()).collect();
         approvers.push(self.random.index(USERS.len()));
         self.random.shuffle(&mut approvers);
@@ -129,7 +128,7 @@ impl Publisher {
         None
     }
 
-    /// Posts in the name of a person, to some node; the answer, if it was done.
+    /// Posts as `user` to a random node; returns the response body on success.
     async fn post_as(&mut self, user: usize, path: &str, body: &Value) -> Option<Value> {
         let address = &self.nodes[self.random.index(self.nodes.len())];
         let request = post(path, &format!("authorization: Bearer {}", self.tokens[user]), body);

@@ -1,16 +1,15 @@
-//! Random numbers that a seed gives again: `SplitMix64`.
+//! A seeded, reproducible random number generator (`SplitMix64`).
 
-/// A source of random numbers.
+/// A `SplitMix64` generator.
 #[derive(Clone, Debug)]
 pub struct Random(u64);
 
 impl Random {
-    /// The source of this seed.
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }
 
-    /// Another source, for somebody who is called `number`.
+    /// Derives a separate generator for the task identified by `number`.
     #[must_use]
     pub fn fork(&self, number: usize) -> Self {
         let number = u64::try_from(number).unwrap_or(u64::MAX);
@@ -19,23 +18,22 @@ impl Random {
         branch
     }
 
-    /// Any number below `bound`, which is not 0.
+    /// Returns a number in `0..bound`; `bound` must not be 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
-    /// Any number below `count`, which is not 0, as an index.
+    /// Returns an index in `0..count`; `count` must not be 0.
     pub fn index(&mut self, count: usize) -> usize {
         let bound = u64::try_from(count).unwrap_or(u64::MAX);
         usize::try_from(self.below(bound)).unwrap_or(0)
     }
 
-    /// True in `percent` of a hundred cases.
+    /// Returns `true` with a probability of `percent`%.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 
-    /// Puts `items` in any order.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.index(last + 1));

@@ -1,4 +1,4 @@
-//! The state of every node at one log index: what it serves, and where its audit trail ends.
+//! Compares the replicas at one log index: the values that each node serves and the head of its audit trail.
 
 use anyhow::Context as _;
 
@@ -6,7 +6,7 @@ use super::cluster::{Cluster, eventually};
 use super::oracle::{Violation, ViolationKind};
 use crate::harness::http;
 
-/// What one node has.
+/// The observable state of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replica {
     /// Number of audit events, and hash of the last.
@@ -15,14 +15,15 @@ pub struct Replica {
     pub pages: Vec<String>,
 }
 
-/// What each node has once it has applied everything that was committed by now; and what is wrong with it.
+/// Reads each node's state once it has applied the leader's current log; also returns any divergence or audit
+/// violation.
 pub async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violation>)> {
     let (leader, _) = cluster.leader().await?;
     let status = cluster.status(leader).await?;
     let index = status.last_log_index;
     let (mut replicas, mut violations) = (Vec::new(), Vec::new());
     for (node, address) in cluster.http_addresses().iter().enumerate() {
-        // A node that has just come back may first need the whole log.
+        // A node that has just rejoined may first have to replay the whole log.
         let (replica, is_chain_valid) = eventually(&format!("node {node} has applied {index}"), async || {
             read_replica(address, cluster.api_key(), index).await
         })
@@ -41,7 +42,7 @@ async fn read_replica(address: &str, api_key: &str, index: u64) -> anyhow::Resul
     let at = format!("consistency=index={index}");
     let verified = http::get(address, api_key, &format!("/api/v1/audit:verify?{at}")).await?;
     let is_chain_valid = verified["ok"] == true;
-    // One that is broken is followed up to there.
+    // Verification of a broken chain stops at the break.
     anyhow::ensure!(
         verified["complete"] == true || !is_chain_valid,
         "the chain is too long for one call"
@@ -64,7 +65,7 @@ async fn read_replica(address: &str, api_key: &str, index: u64) -> anyhow::Resul
     Ok((Replica { head, pages }, is_chain_valid))
 }
 
-/// All nodes have the same.
+/// Reports each node whose state differs from that of node 0.
 fn compare(replicas: &[Replica]) -> Vec<Violation> {
     let first = replicas.first();
     let others = replicas.iter().enumerate().skip(1);

@@ -1,4 +1,4 @@
-//! One call of a client: how it is written as HTTP, and what its answer means.
+//! Encodes a client operation as an HTTP request and classifies the response.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ pub use crate::compat::chaos_requests::*;
 pub use crate::harness::http::get;
 use crate::harness::http::{self, Connection};
 
-/// A version as a client remembers it, to name it in `If-Match`.
+/// The version of a key that a client last saw, for use in `If-Match`.
 #[derive(Clone, Debug)]
 pub struct KnownVersion {
-    /// The version.
     pub version: u64,
-    /// Digest of its value.
+    /// Digest of the value, which serves as the `ETag`.
     pub digest: String,
 }
 
-/// What came of a call, and what is live by its answer, if it says so.
+/// The outcome of a request, and the live version if the response reveals it.
 pub type RequestResult = (Outcome, Option<KnownVersion>);
 
-/// Sends `action` on `key`, on the connection that is there or a new one to `address`; waits at most `patience`.
+/// Sends `request` on `connection`, first connecting to `address` if needed. `timeout` applies to each of the two
+/// steps.
 pub async fn send(
     connection: &mut Option<Connection>,
     address: &str,
@@ -60,7 +60,8 @@ pub async fn send(
     }
 }
 
-/// `action` on `key` as an HTTP request; `known` is the version that the action names, and `name` that of a write that can be sent again.
+/// Encodes `action` on `key` as an HTTP request. `known` sets `If-Match`; `name` is the idempotency key of a retryable
+/// write.
 pub fn format_request(
     action: &Action,
     key: &str,
@@ -85,14 +86,16 @@ pub fn format_request(
     )
 }
 
-/// What is known of a write whose answer was `lost`, once it was sent `again` with the same idempotency key.
+/// Combines the unknown outcome of a write's `first` attempt with that of its `retry` with the same idempotency key.
 pub fn merge_retry_result(first: RequestResult, retry: RequestResult) -> RequestResult {
     match &retry.0 {
-        // The first answer; or a version was named that will never be live again, so that neither of them does anything.
+        // Either the original response, or the expected version can never be live again, so neither attempt has an
+        // effect.
         Outcome::Written { .. } | Outcome::Mismatch => retry,
-        // The node remembers the first one and takes this for another: the oracle sees that it was done.
+        // The node remembers the first attempt but treats the retry as a different request; the oracle will see that
+        // the write happened.
         Outcome::Refused(kind) if kind == "idempotency-key-reused" => retry,
-        // The first one may be on its way yet.
+        // The first attempt may still be in flight.
         Outcome::Seen { .. } | Outcome::Absent | Outcome::Refused(_) | Outcome::Unknown(_) => first,
     }
 }
@@ -106,7 +109,7 @@ fn classify_response(action: &Action, status: u16, body: &[u8], index: Option<u6
         (200, false, _) => parse_write(&body),
         (412, ..) | (404, _, Action::Put(_, Some(_)) | Action::Delete(Some(_))) => Some(Outcome::Mismatch),
         (404, _, Action::Delete(None)) => Some(Outcome::Absent),
-        // The problems with these say that nothing was changed.
+        // These statuses guarantee that nothing was changed.
         (408 | 409 | 429 | 503 | 507, ..) => Some(Outcome::Refused(problem_type(&body))),
         _ => None,
     };
@@ -139,13 +142,13 @@ fn parse_write(body: &Value) -> Option<Outcome> {
     })
 }
 
-/// `storage-full` of `https://confman.io/problems/storage-full`.
+/// Returns the last segment of a problem's type: `storage-full` for `https://confman.io/problems/storage-full`.
 fn problem_type(problem: &Value) -> String {
     let kind = problem["type"].as_str().unwrap_or_default();
     kind.rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-/// Posts `body` to `path` of the node at `address`; the status.
+/// Posts `body` to `path` on the node at `address` and returns the status code.
 pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyhow::Result<u16> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
@@ -157,7 +160,7 @@ pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyho
     response.with_context(|| format!("{path}: no answer in time"))?
 }
 
-/// How many seconds the clock of the node at `address` is off.
+/// Returns the clock offset of the node at `address` in seconds, from its `Date` header.
 pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
@@ -172,10 +175,11 @@ pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     response.context("no answer in time")?
 }
 
-/// Opens the stream `path` of the node at `address`: lines follow until the connection ends.
+/// Opens a streaming `GET` of `path` on the node at `address`; the body is a sequence of lines until the connection
+/// closes.
 pub async fn open_stream(address: &str, api_key: &str, path: &str, headers: &str) -> anyhow::Result<Connection> {
     let mut connection = Connection::open(address).await?;
-    // Of HTTP/1.0, so that the lines come as they are and not in chunks.
+    // HTTP/1.0 avoids chunked encoding, so the body can be read line by line.
     let request = format!("GET {path} HTTP/1.0\r\nhost: confman\r\nx-api-key: {api_key}\r\n{headers}\r\n");
     let status = connection.send_for_status(request.as_bytes()).await?;
     anyhow::ensure!(status == 200, "{path}: status {status}");

@@ -1,4 +1,4 @@
-//! A run: a cluster under load, faults one after the other, and in the end everything that was promised is looked at.
+//! One chaos run: starts a cluster and its clients, injects faults one at a time, then checks every guarantee.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -20,37 +20,36 @@ use super::random::Random;
 use super::watchers::{self, Watchers};
 use super::{final_state, replicas};
 
-/// How often kinds of faults that had no effect are done again.
+/// Extra rounds for the fault kinds that have had no effect yet.
 const MAX_EXTRA_ROUNDS: usize = 4;
-/// Most violations that are shown.
 const MAX_PRINTED_VIOLATIONS: usize = 20;
 
-/// What a run does.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Gives the same faults and operations again, as far as times allow.
+    /// Reproduces the same faults and operations, as far as timing allows.
     pub seed: u64,
-    /// Nodes of the cluster: 3 or 5.
+    /// Number of nodes, such as 3 or 5.
     pub nodes: usize,
-    /// Clients that read and write.
+    /// Number of clients that read and write.
     pub clients: usize,
-    /// Kinds of faults.
+    /// The fault kinds to inject.
     pub kinds: Vec<FaultKind>,
-    /// Faults go on for so long,
+    /// Minimum duration of fault injection.
     pub duration: Duration,
-    /// and until every kind was done so often.
+    /// Minimum number of injections of each kind.
     pub rounds: u32,
-    /// Whether a fault may be done while another one goes on.
+    /// Whether a background fault may be active during another fault.
     pub in_pairs: bool,
     /// The mutation that the nodes were built with, if any; the run is then expected to fail.
     pub mistake: Option<&'static str>,
-    /// Whether the logs and the history stay there also if nothing was wrong.
+    /// Whether to keep the logs and the history even if the run passes.
     pub keeps_logs: bool,
-    /// Says what is done.
+    /// Prints a progress line.
     pub say: fn(&str),
 }
 
-/// What a run found.
+/// The statistics and violations of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
     seed: u64,
@@ -65,8 +64,7 @@ pub struct Report {
     check_result: CheckResult,
 }
 
-/// Runs `plan` with data and logs below `folder`; the logs and the history stay there if
-/// anything was wrong.
+/// Runs `plan` with data and logs under `dir`. The logs and the history are kept if the run fails.
 pub async fn run(plan: &Plan, dir: &Path) -> anyhow::Result<Report> {
     std::fs::create_dir_all(dir).context("create the folder of the run")?;
     let data = tempfile::tempdir_in(dir).context("create the folder of the data")?;
@@ -76,7 +74,7 @@ pub async fn run(plan: &Plan, dir: &Path) -> anyhow::Result<Report> {
         let lines = report.operations.iter().map(|operation| format!("{operation}\n"));
         std::fs::write(logs.path().join("history"), lines.collect::<String>()).context("write the history")?;
     }
-    // Who makes a mistake is expected to fail.
+    // A run with a mutation is expected to fail.
     let is_expected = plan.mistake.is_some() || result.as_ref().is_ok_and(|report| report.ensure_passed().is_ok());
     if is_expected && !plan.keeps_logs {
         return result;
@@ -143,7 +141,7 @@ async fn run_and_check(plan: &Plan, data: &Path, logs: &Path) -> anyhow::Result<
     })
 }
 
-/// Does faults until the plan is fulfilled. Kinds without effect are done again, but not for ever.
+/// Injects faults until the plan is fulfilled, then retries the ineffective kinds a limited number of times.
 async fn inject_faults(plan: &Plan, injector: &mut FaultInjector<'_>) -> anyhow::Result<()> {
     let end = Instant::now() + plan.duration;
     let (mut rounds, mut extra_rounds) = (0, 0);
@@ -166,10 +164,11 @@ async fn inject_faults(plan: &Plan, injector: &mut FaultInjector<'_>) -> anyhow:
     }
 }
 
-/// The replicas are equal, and the same after a restart: the log gives the state, and nothing is applied twice.
+/// Checks that the replicas are equal and unchanged by a restart: the log determines the state, and nothing is applied
+/// twice.
 async fn check_restarts(cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
     let (before, mut violations) = replicas::read(cluster).await?;
-    // Nodes that were killed make their state of the log again; those that were told to stop find it on the disk.
+    // Killed nodes rebuild their state from the log; gracefully stopped ones find it on disk.
     for is_killed in [true, false] {
         if is_killed {
             for node in cluster.node_indices() {
@@ -199,7 +198,7 @@ async fn check_restarts(cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>>
 }
 
 impl Report {
-    /// Fails when a promise was broken, or when the run says nothing about something that it is for.
+    /// Fails if a guarantee was violated, or if the run did not exercise something that it is meant to test.
     pub fn ensure_passed(&self) -> anyhow::Result<()> {
         let broken = self.check_result.violations.len();
         anyhow::ensure!(broken == 0, "{broken} violations");
@@ -221,20 +220,20 @@ impl Report {
             repeated == 0 || answered > 0,
             "no write that was sent again was answered"
         );
-        // The others come with the faults, and each kind of fault has shown its effect.
+        // Only writes and reads must occur. The other outcomes depend on faults, whose effects were checked above.
         for (what, count) in self.outcome_counts().into_iter().take(2) {
             anyhow::ensure!(count > 0, "nothing was {what}");
         }
         Ok(())
     }
 
-    /// Every promise that was broken.
+    /// The set of violated guarantees.
     pub fn violation_kinds(&self) -> BTreeSet<ViolationKind> {
         let violations = self.check_result.violations.iter();
         violations.map(|violation| violation.broken).collect()
     }
 
-    /// How often operations failed for each reason.
+    /// Counts the failed operations by reason.
     fn failure_reasons(&self) -> BTreeMap<&str, usize> {
         let mut reasons = BTreeMap::new();
         for operation in &self.operations {
@@ -245,7 +244,7 @@ impl Report {
         reasons
     }
 
-    /// Writes that were sent again with their idempotency key, and those of them that then were answered.
+    /// Returns the number of retried writes, and how many of those then got a definite response.
     fn retry_counts(&self) -> (usize, usize) {
         let repeated = || self.operations.iter().filter(|operation| operation.repeats > 0);
         (

@@ -1,5 +1,5 @@
-//! A room of its own for a run: namespaces for network, mounts and processes. When its first process ends, for whatever
-//! reason, the kernel ends all others in it and takes the network, the mounts and the loop devices away.
+//! Isolates a run in its own network, mount and PID namespaces (the sandbox). When its first process exits, for any
+//! reason, the kernel kills the others and removes the network, the mounts and the loop devices.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use tokio::process::Child;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Each program that a run needs, and the Debian package that has it.
+/// Each binary that a run needs, with the Debian package that provides it.
 const REQUIRED_BINARIES: [(&str, &str); 12] = [
     ("ip", "iproute2"),
     ("tc", "iproute2"),
@@ -24,16 +24,16 @@ const REQUIRED_BINARIES: [(&str, &str); 12] = [
     ("setpriv", "util-linux"),
     ("faketime", "faketime"),
 ];
-/// Set for whoever is inside.
+/// Environment variable that is set inside the sandbox.
 const INSIDE_ENV_VAR: &str = "CONFMAN_CHAOS_INSIDE";
 
-/// True in the room.
+/// Whether this process runs inside the sandbox.
 pub fn is_inside() -> bool {
     std::env::var_os(INSIDE_ENV_VAR).is_some()
 }
 
-/// Runs this program again, with the same arguments, in a room of its own; what it ended with. The room ends with the
-/// thread that polls this first.
+/// Re-executes this binary with the same arguments in a new sandbox and returns its exit code. The sandbox is killed
+/// when the thread that first polls this future exits.
 pub async fn enter() -> anyhow::Result<i32> {
     check_prerequisites()?;
     let mut sandbox = Command::new("setpriv");
@@ -49,7 +49,7 @@ pub async fn enter() -> anyhow::Result<i32> {
         .spawn()
         .context("start unshare")?;
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-    // Who interrupts this program interrupts the one inside too, which tidies up and ends.
+    // An interrupt also reaches the process inside, which cleans up and exits.
     let status = loop {
         tokio::select! {
             status = child.wait() => break status.context("wait for unshare")?,
@@ -57,25 +57,25 @@ pub async fn enter() -> anyhow::Result<i32> {
             _ = terminate.recv() => break kill_sandbox(&mut child).await?,
         }
     };
-    // Ended by a signal, as a shell says it.
+    // 128 means killed by a signal, as in a shell.
     Ok(status.code().unwrap_or(128))
 }
 
-/// A terminal tells everybody to stop when it is interrupted; who terminates this program tells nobody else.
+/// Kills the sandbox. Unlike a terminal's interrupt, SIGTERM reaches only this process.
 async fn kill_sandbox(child: &mut Child) -> anyhow::Result<ExitStatus> {
     child.kill().await.context("end the room")?;
     child.wait().await.context("wait for the room")
 }
 
-/// Where programs are looked for: those of root too.
+/// `PATH`, extended with the `sbin` directories.
 fn search_path() -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let sbin_dirs = ["/usr/sbin", "/sbin"].map(PathBuf::from);
     std::env::join_paths(std::env::split_paths(&path).chain(sbin_dirs)).context("put the search path together")
 }
 
-/// Fails where a program or a right is missing, and says which: a fault that cannot be done must not pass for one that
-/// did no harm.
+/// Fails with a specific message if a binary or privilege is missing, so that a fault that cannot be injected is not
+/// mistaken for a harmless one.
 fn check_prerequisites() -> anyhow::Result<()> {
     let dirs: Vec<_> = std::env::split_paths(&search_path()?).collect();
     let is_installed = |program: &str| dirs.iter().any(|dir| dir.join(program).is_file());
@@ -99,14 +99,14 @@ fn check_prerequisites() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Runs `program` to its end; fails, with what it said, unless it succeeds.
+/// Runs `program` to completion and returns its stdout; on failure the error includes its stderr.
 pub(crate) fn run<'a>(program: &str, arguments: impl IntoIterator<Item = &'a str>) -> anyhow::Result<String> {
     let mut command = Command::new(program);
     command.args(arguments);
     run_command(&mut command)
 }
 
-/// The same for a command that is more than words.
+/// Like `run`, for a prepared `Command`.
 pub(crate) fn run_command(command: &mut Command) -> anyhow::Result<String> {
     let program = command.get_program().display().to_string();
     let output = command.stdin(Stdio::null()).output();

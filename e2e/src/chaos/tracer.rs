@@ -1,4 +1,4 @@
-//! Disks that are slow to sync, or fail to: strace, attached to a running node, delays its calls or answers them itself.
+//! Simulates slow or failing disks: attaches strace to a running node to delay its sync calls or make them fail.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,22 +8,22 @@ use anyhow::Context as _;
 
 use crate::harness::processes::Process;
 
-/// The calls that make a write durable.
+/// The system calls that make a write durable.
 const SYNC_SYSCALLS: &str = "fsync,fdatasync";
 
-/// An attached tracer. It lets go when it is dropped.
+/// An attached strace process, which detaches on drop.
 #[derive(Debug)]
 pub struct Tracer {
     process: Process,
 }
 
 impl Tracer {
-    /// Every sync of `process` takes so much longer.
+    /// Delays every sync of `process` by `by`.
     pub fn delay(process: &Process, by: Duration, dir: &Path) -> anyhow::Result<Self> {
         Self::attach(process, &format!("delay_enter={}", by.as_micros()), dir)
     }
 
-    /// Every sync of `process` fails with `EIO`.
+    /// Makes every sync of `process` fail with `EIO`.
     pub fn fail(process: &Process, dir: &Path) -> anyhow::Result<Self> {
         Self::attach(process, "error=EIO", dir)
     }
@@ -39,7 +39,7 @@ impl Tracer {
         Ok(Self { process })
     }
 
-    /// How many syncs were delayed, or failed, so far.
+    /// Number of syncs delayed or failed so far.
     pub fn injection_count(&self) -> anyhow::Result<usize> {
         let log = std::fs::read_to_string(self.process.log()).context("read what strace says")?;
         let is_injected = |line: &&str| line.contains("(DELAYED)") || line.contains("(INJECTED)");
@@ -49,7 +49,7 @@ impl Tracer {
 
 impl Drop for Tracer {
     fn drop(&mut self) {
-        // It fails where strace has ended with its node. Told like this it lets go of the node; killed it would not ask.
+        // SIGINT makes strace detach cleanly, which SIGKILL would not. The signal fails if strace exited with its node.
         if self.process.signal("INT").is_ok() {
             let _ = self.process.wait();
         }

@@ -1,4 +1,4 @@
-//! The volume of a node: an ext4 file system of its own in a file, which can fill up, and lose its power.
+//! A node's volume: a loop-mounted ext4 image that can be filled up or lose power.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write as _};
@@ -9,17 +9,17 @@ use anyhow::Context as _;
 
 use super::sandbox::{run, run_command};
 
-/// Size of a file system; the file takes what is written only.
+/// Size of the file system; the image file is sparse.
 const VOLUME_BYTES: u64 = 512 << 20;
-/// Left free by the file that takes the room: less than the eighth of the volume that a node keeps back.
+/// Space that the ballast file leaves free: less than the eighth of the volume that a node reserves.
 const FREE_BYTES_WHEN_FULL: u64 = 16 << 20;
-/// Written and synced before a cut, so it must be there after it.
+/// Marker file that is synced before a power cut, and so must survive it.
 const SYNCED_MARKER: &str = "synced";
-/// Written and not synced before a cut, so it must not.
+/// Marker file that is not synced before a power cut, and so should be lost.
 const UNSYNCED_MARKER: &str = "unsynced";
 
-/// A mounted file system. Dropping it unmounts it; at the latest it is unmounted when the room of the run ends. With the
-/// mount the loop device ends.
+/// A mounted file system. It is unmounted on drop, or at the latest when the sandbox exits, which also frees the loop
+/// device.
 #[derive(Debug)]
 pub struct Volume {
     image: PathBuf,
@@ -27,7 +27,7 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// Makes and mounts the file system `name` below `folder`.
+    /// Creates and mounts the file system `name` under `dir`.
     pub fn create(dir: &Path, name: &str) -> anyhow::Result<Self> {
         let volume = Self {
             image: dir.join(format!("{name}.ext4")),
@@ -50,7 +50,7 @@ impl Volume {
         Ok(volume)
     }
 
-    /// Where the node keeps its data.
+    /// The node's data directory.
     pub fn data_dir(&self) -> PathBuf {
         self.mount_point.join("data")
     }
@@ -61,7 +61,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Takes all room but a little.
+    /// Fills the volume with a ballast file, leaving only `FREE_BYTES_WHEN_FULL` free.
     pub fn fill(&self) -> anyhow::Result<()> {
         let mounted = self.mount_point.display().to_string();
         let free = run("df", ["--output=avail", "-B1", &mounted])?;
@@ -78,7 +78,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Takes the little too.
+    /// Fills the volume to the last byte.
     pub fn fill_completely(&self) -> anyhow::Result<()> {
         self.fill()?;
         let ballast = File::options().append(true).open(self.mount_point.join("ballast"));
@@ -89,17 +89,17 @@ impl Volume {
         }
     }
 
-    /// Gives the room back.
+    /// Frees the space again by removing the ballast file.
     pub fn free_space(&self) -> anyhow::Result<()> {
         std::fs::remove_file(self.mount_point.join("ballast")).context("remove what takes the room")
     }
 
-    /// Throws away what the node had. The node must have ended.
+    /// Deletes the node's data. The node must have exited.
     pub fn wipe(&self) -> anyhow::Result<()> {
         std::fs::remove_dir_all(self.data_dir()).context("remove the data")
     }
 
-    /// Writes what [`Self::restore_power`] looks for.
+    /// Writes the synced marker that [`Self::restore_power`] checks.
     pub fn prepare_power_cut(&self) -> anyhow::Result<()> {
         let mut synced = File::create(self.mount_point.join(SYNCED_MARKER)).context("create a file")?;
         synced.write_all(b"synced").context("write a file")?;
@@ -108,7 +108,8 @@ impl Volume {
         dir.sync_all().context("sync the folder")
     }
 
-    /// From now on nothing reaches the disk, and what was not synced is lost (`EXT4_IOC_SHUTDOWN` without a flush).
+    /// Simulates a power cut: no more writes reach the disk, and unsynced data is lost (`EXT4_IOC_SHUTDOWN` without a
+    /// flush).
     pub fn cut_power(&self) -> anyhow::Result<()> {
         std::fs::write(self.mount_point.join(UNSYNCED_MARKER), b"unsynced").context("write a file")?;
         let mounted = self.mount_point.display().to_string();
@@ -116,8 +117,8 @@ impl Volume {
         Ok(())
     }
 
-    /// Mounts what is on the disk. The node must have ended. Fails unless what was synced before the cut is there; false
-    /// if what was not is there too: the kernel happened to write it out in time, and the cut took nothing.
+    /// Remounts the volume after a power cut; the node must have exited. Fails if synced data was lost. Returns `false`
+    /// if the unsynced marker survived too: the kernel happened to write it out in time, so the cut had no effect.
     pub fn restore_power(&self) -> anyhow::Result<bool> {
         let mounted = self.mount_point.display().to_string();
         run("umount", [mounted.as_str()])?;
@@ -125,7 +126,8 @@ impl Volume {
         let read = |name| std::fs::read(self.mount_point.join(name)).unwrap_or_default();
         anyhow::ensure!(read(SYNCED_MARKER) == b"synced", "the cut took what was synced");
         let lost_unsynced = read(UNSYNCED_MARKER) != b"unsynced";
-        // Its name may be there. Whoever shortens a file that is there has ext4 write it out at once.
+        // The file may exist without its content. Remove it, because truncating an existing file makes ext4 write it
+        // out at once.
         let _ = std::fs::remove_file(self.mount_point.join(UNSYNCED_MARKER));
         Ok(lost_unsynced)
     }
@@ -133,7 +135,7 @@ impl Volume {
 
 impl Drop for Volume {
     fn drop(&mut self) {
-        // What fails here ends with the room.
+        // If this fails, the mount is removed with the sandbox.
         let _ = run("umount", [self.mount_point.display().to_string().as_str()]);
     }
 }

@@ -1,4 +1,4 @@
-//! Clients that watch: each hears of every change once and in order, over however many connections it takes.
+//! Watch clients, each of which must receive every change exactly once and in order, across reconnects.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -15,25 +15,26 @@ pub use crate::compat::chaos_watchers::*;
 
 /// A stream that is silent for longer is dead: heartbeats come every 15 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Longest time on one connection, in milliseconds: going on after a break is what is looked at.
+/// Upper bound of the random part of a connection's lifetime. It is short, because resuming is the behaviour under
+/// test.
 const MAX_CONNECTION_MS: u64 = 5_000;
 
-/// What one watcher heard.
+/// The events that one watcher received.
 #[derive(Clone, Debug, Default)]
 pub struct ReceivedEvents {
-    /// Everything up to this log index is older; none before the stream was ready.
+    /// The log index at which the watch started; only later changes are expected. `None` until the stream is ready.
     pub since: Option<u64>,
-    /// Id of the last event.
+    /// ID of the last event, for `Last-Event-ID`.
     last_id: Option<String>,
     /// Log index, key and version of each change.
     pub changes: Vec<(u64, String, u64)>,
-    /// What should not have been said.
+    /// Unexpected or malformed events.
     pub complaints: Vec<String>,
-    /// How often it went on after a break.
+    /// How often the watch resumed after a disconnect.
     pub resumed: usize,
 }
 
-/// Watchers at work; they end when this is dropped.
+/// Handle to the running watchers, which stop on drop.
 pub struct Watchers {
     received: Vec<Arc<Mutex<ReceivedEvents>>>,
     _tasks: JoinSet<()>,
@@ -48,7 +49,7 @@ struct Watcher {
 }
 
 impl Watchers {
-    /// Starts a watcher for each node of `cluster`; each goes to the next node when one fails it.
+    /// Starts one watcher per node of `cluster`; a watcher moves to the next node when its connection fails.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let (mut events, mut tasks) = (Vec::new(), JoinSet::new());
         for node in cluster.node_indices() {
@@ -74,12 +75,12 @@ impl Watchers {
         Ok(watchers)
     }
 
-    /// What each of them heard so far.
+    /// The events that each watcher has received so far.
     pub fn received(&self) -> Vec<ReceivedEvents> {
         self.received.iter().map(|events| lock(events).clone()).collect()
     }
 
-    /// Waits until all have heard of the change at `index`, or have had the time to; what each of them heard.
+    /// Waits until every watcher has received the change at `index`, or a timeout passes, and returns their events.
     pub async fn wait_for_index(&self, index: u64) -> Vec<ReceivedEvents> {
         let deadline = Instant::now() + 2 * IDLE_TIMEOUT;
         loop {
@@ -98,7 +99,7 @@ impl Watcher {
     async fn run(mut self) {
         loop {
             let lifetime = Duration::from_millis(500 + self.random.below(MAX_CONNECTION_MS));
-            // Where the time is up it leaves by itself, as a client may.
+            // On timeout the watcher disconnects on purpose, as any client may.
             if tokio::time::timeout(lifetime, self.listen()).await.is_ok() {
                 self.node = (self.node + 1) % self.nodes.len();
                 tokio::time::sleep(Duration::from_millis(100)).await;
@@ -106,7 +107,7 @@ impl Watcher {
         }
     }
 
-    /// Listens on one connection for as long as it lasts.
+    /// Reads events from one connection until it fails.
     async fn listen(&self) -> anyhow::Result<()> {
         let last_id = lock(&self.received).last_id.clone();
         let resume = last_id.map_or(String::new(), |id| format!("last-event-id: {id}\r\n"));
@@ -120,7 +121,7 @@ impl Watcher {
         loop {
             let line = tokio::time::timeout(IDLE_TIMEOUT, stream.body_line()).await;
             let line = line.context("silence")??.context("the stream ended")?;
-            // A line without its end is not whole.
+            // A line without a newline is truncated.
             let line = line.strip_suffix('\n').context("the stream broke off")?;
             match line.split_once(": ") {
                 Some(("id", text)) => id = Some(text.to_owned()),
@@ -161,7 +162,7 @@ impl ReceivedEvents {
     }
 }
 
-/// Holds what a watcher heard against what changed.
+/// Checks the events that a watcher received against the changes in the final state.
 pub fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
     let complaints = events
         .complaints

@@ -1,4 +1,5 @@
-//! A throw-away certificate authority with the leaves that nodes and courier of one cluster need.
+//! A throwaway certificate authority that issues the node certificates and the operator's client certificate for one
+//! cluster.
 
 use std::path::Path;
 
@@ -8,16 +9,15 @@ use rcgen::{
     SanType,
 };
 
-/// One certificate with its key, PEM.
+/// A certificate and its private key, both in PEM.
 #[derive(Clone, Debug)]
 pub struct Leaf {
-    /// The certificate.
     pub certificate: String,
-    /// Its private key, PKCS#8.
+    /// The private key, in PKCS#8.
     pub key: String,
 }
 
-/// The authority of one cluster; lives in memory only.
+/// The in-memory CA of one cluster.
 pub struct Authority {
     cluster_id: String,
     certificate: String,
@@ -25,7 +25,6 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// A new authority for the cluster with this id.
     pub fn new(cluster_id: &str) -> anyhow::Result<Self> {
         let mut parameters = CertificateParams::new(Vec::<String>::new())?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -42,12 +41,13 @@ impl Authority {
         })
     }
 
-    /// The authority's certificate, PEM.
+    /// The CA certificate, in PEM.
     pub fn certificate(&self) -> &str {
         &self.certificate
     }
 
-    /// A leaf for `host` whose URI name says that its holder is `holder` (`node` or `courier`) of this cluster.
+    /// Issues a certificate for `host` whose SPIFFE URI identifies it as `holder` (`node` or `courier`) of this
+    /// cluster.
     pub fn leaf(&self, holder: &str, host: &str) -> anyhow::Result<Leaf> {
         let mut parameters = CertificateParams::new(vec!["localhost".to_owned(), host.to_owned()])?;
         let uri = format!("spiffe://confman.io/{}/{holder}", self.cluster_id);
@@ -61,7 +61,7 @@ impl Authority {
         })
     }
 
-    /// Writes `ca.crt`, `tls.crt` and `tls.key` of a new node certificate for `host` into `folder`.
+    /// Issues a node certificate for `host` and writes `ca.crt`, `tls.crt` and `tls.key` into `dir`.
     pub fn write_node_folder(&self, dir: &Path, host: &str) -> anyhow::Result<()> {
         let leaf = self.leaf("node", host)?;
         std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;

@@ -1,22 +1,21 @@
-//! What a person sees while the story runs: steps, real commands, their output, progress where it waits.
+//! Terminal output of the demo: steps, the commands that run, their output, and progress while waiting.
 
 pub use crate::compat::harness_console::*;
 use std::io::{IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
-/// Pause between two looks at a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// Without a terminal, a wait is mentioned this often.
+/// Without a terminal, a progress line is printed this often during a wait.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
-/// Longest line of a command's output that is shown whole.
+/// Longer lines of command output are truncated.
 const MAX_OUTPUT_WIDTH: usize = 160;
-/// The same where a line must not break.
+/// Progress lines are truncated to this width, because they must not wrap.
 const MAX_PROGRESS_WIDTH: usize = 74;
 const ERASE_LINE: &str = "\r\u{1b}[K";
 const RESET_STYLE: &str = "\u{1b}[0m";
 const SPINNER: [char; 4] = ['|', '/', '-', '\\'];
 
-/// Writes to standard output; colours and a moving line only on a terminal.
+/// Writes to standard output; uses colours and a progress line only on a terminal.
 #[derive(Debug)]
 pub struct Console {
     is_terminal: bool,
@@ -36,12 +35,12 @@ impl Default for Console {
 }
 
 impl Console {
-    /// A heading above the steps.
+    /// Prints a heading above the steps.
     pub fn title(&self, text: &str) {
         print_line(&format!("\n{}", self.paint("1", text)));
     }
 
-    /// Step `number` of `total` begins.
+    /// Prints the header of step `number` of `total`.
     pub fn step(&self, number: usize, total: usize, title: &str) {
         let elapsed = format_duration(self.started.elapsed());
         print_line(&format!(
@@ -51,28 +50,28 @@ impl Console {
         ));
     }
 
-    /// Why the step matters, in one sentence.
+    /// Prints one sentence on why the step matters.
     pub fn explain(&self, text: &str) {
         print_line(&format!("  {}", self.paint("2", text)));
     }
 
-    /// A command that is about to run, as one would type it.
+    /// Prints a command that is about to run, as a user would type it.
     pub fn command(&self, text: &str) {
         print_line(&format!("  {} {text}", self.paint("1", "$")));
     }
 
-    /// What a command printed.
+    /// Prints a command's output, truncating long lines.
     pub fn output(&self, text: &str) {
         for full_line in text.trim_end().lines() {
             let truncated: String = full_line.chars().take(MAX_OUTPUT_WIDTH).collect();
             let ellipsis = if truncated.len() < full_line.len() { " …" } else { "" };
-            // A colour may have been cut off from its end.
+            // Truncation may have removed the sequence that resets the colour.
             let reset = if truncated.contains('\u{1b}') { RESET_STYLE } else { "" };
             print_line(&format!("    {truncated}{ellipsis}{reset}"));
         }
     }
 
-    /// How far something is, on a terminal: one line, which the next one replaces and an empty one takes away.
+    /// Replaces the progress line, on a terminal only; an empty string clears it.
     pub fn progress(&self, status: &str) {
         if self.is_terminal {
             let truncated: String = status.trim().chars().take(MAX_PROGRESS_WIDTH).collect();
@@ -80,7 +79,7 @@ impl Console {
         }
     }
 
-    /// The step's result.
+    /// Prints the step's result and duration.
     pub fn done(&self, text: &str, elapsed: Duration) {
         print_line(&format!(
             "  {} {text}  ({})",
@@ -89,22 +88,22 @@ impl Console {
         ));
     }
 
-    /// The step failed.
+    /// Prints that the step failed.
     pub fn failed(&self, text: &str) {
         print_line(&format!("  {} {text}", self.paint("1;31", "FAILED")));
     }
 
-    /// Plain text under the step.
+    /// Prints plain text under the step.
     pub fn note(&self, text: &str) {
         for note_line in text.lines() {
             print_line(&format!("  {note_line}"));
         }
     }
 
-    /// Looks again and again until `look` finds something; shows what it sees meanwhile.
+    /// Polls `check` until it returns `Found`, showing progress meanwhile.
     ///
     /// # Errors
-    /// When `look` fails, or found nothing within `timeout`: then with what was seen last.
+    /// If `check` fails, or `timeout` passes; the timeout error includes the last status.
     pub fn wait_for<T>(
         &self,
         what: &str,
@@ -144,7 +143,7 @@ impl Console {
         }
     }
 
-    /// Whether programs may use colours.
+    /// Whether child processes may use colours.
     pub fn has_colour(&self) -> bool {
         self.colour
     }
@@ -158,17 +157,17 @@ impl Console {
     }
 }
 
-/// What one look at a condition saw.
+/// The result of polling a condition once.
 #[derive(Debug)]
 pub enum PollResult<T> {
-    /// The condition holds.
+    /// The condition is met.
     Found(T),
-    /// It does not hold yet; how far it is.
+    /// The condition is not met yet; holds the current status for display.
     NotYet(String),
 }
 
 impl<T> PollResult<T> {
-    /// With what was found changed.
+    /// Maps the value of `Found`.
     pub fn map<U>(self, change: impl FnOnce(T) -> U) -> PollResult<U> {
         match self {
             Self::Found(found) => PollResult::Found(change(found)),
@@ -177,7 +176,7 @@ impl<T> PollResult<T> {
     }
 }
 
-/// `7.3 s` or `2 min 5 s`.
+/// Formats a duration as `7.3 s` or `2 min 5 s`.
 pub fn format_duration(duration: Duration) -> String {
     if duration < Duration::from_mins(1) {
         format!("{:.1} s", duration.as_secs_f64())
@@ -190,10 +189,10 @@ fn print_line(content: &str) {
     print_flushed(&format!("{content}\n"));
 }
 
-#[expect(clippy::print_stdout, reason = "showing the story is what the program is for")]
+#[expect(clippy::print_stdout, reason = "the demo's output goes to stdout")]
 fn print_flushed(content: &str) {
     print!("{content}");
-    // A closed pipe on the other end is no reason to stop the story.
+    // A closed pipe is no reason to stop the demo.
     let _ = std::io::stdout().flush();
 }
 

@@ -1,4 +1,4 @@
-//! The real Helm as a person types it, in the version that `e2e/scripts/helm` pins.
+//! Runs the Helm CLI, in the version that `e2e/scripts/helm` pins.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -10,9 +10,9 @@ use crate::harness::console::Console;
 use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::repository_root;
 
-/// The chart of the CRDs, from the repository's root.
+/// Path of the CRD chart, relative to the repository root.
 pub const CRDS_CHART: &str = "charts/confman-crds";
-/// The chart of operator and admission.
+/// Path of the chart of the operator and admission, relative to the repository root.
 pub const CONFMAN_CHART: &str = "charts/confman";
 /// Unused; part of the API of release 0.2.0. See [`Release::charts`](super::release::Release::charts).
 #[doc(hidden)]
@@ -21,32 +21,32 @@ pub const RELEASED: [&str; 2] = [
     "e2e/testdata/0.1.0/confman-0.1.0.tgz",
 ];
 
-/// Helm, and the Kubernetes that it speaks to.
+/// A Helm CLI bound to one Kubernetes cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Helm {
-    /// The kubeconfig; none for what Helm finds by itself.
+    /// `None` uses Helm's default kubeconfig.
     pub kubeconfig: Option<PathBuf>,
 }
 
 impl Helm {
-    /// Helm for the Kubernetes that `kubectl` speaks to.
+    /// Targets the same cluster as `kubectl`.
     pub fn for_kubectl(kubectl: &Kubectl) -> Self {
         Self {
             kubeconfig: kubectl.kubeconfig.clone(),
         }
     }
 
-    /// Runs a command, shows it and what it printed; relative paths start at the repository's root.
+    /// Runs Helm from the repository root, and shows the command and its output.
     ///
     /// # Errors
-    /// When it fails; the error holds what it printed.
+    /// If Helm fails; the error includes its stderr.
     pub fn run(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
         let printed = self.run_hiding_output(console, arguments)?;
         console.output(&printed);
         Ok(printed)
     }
 
-    /// Runs a command of which only the command is worth showing.
+    /// Runs Helm and shows the command, but not its output.
     pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
         let words: Vec<_> = arguments.iter().map(|argument| shell_quote(argument)).collect();
         console.command(&format!("helm {}", words.join(" ")));

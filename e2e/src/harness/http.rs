@@ -1,4 +1,4 @@
-//! The least HTTP/1.1 client that keeps a connection alive: the driver must not use the time that the server needs.
+//! A minimal keep-alive HTTP/1.1 client, so that the load generator leaves the CPU time to the server.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
 
-/// Connects to `host:port`; what is sent leaves at once.
+/// Connects to `host:port` with `TCP_NODELAY` set.
 pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
     let stream = TcpStream::connect(address)
         .await
@@ -17,7 +17,7 @@ pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
     Ok(stream)
 }
 
-/// One kept connection.
+/// A keep-alive HTTP/1.1 connection.
 #[derive(Debug)]
 pub struct Connection {
     stream: BufReader<TcpStream>,
@@ -31,7 +31,7 @@ impl Connection {
         connect(address).await.map(Self::from_stream)
     }
 
-    /// The same from the address `source`, as a pod has its own.
+    /// Connects from the IP address `source`, to simulate a pod with its own address.
     pub async fn open_from(source: IpAddr, address: &str) -> anyhow::Result<Self> {
         let socket = TcpSocket::new_v4().context("open a socket")?;
         socket
@@ -52,7 +52,7 @@ impl Connection {
         }
     }
 
-    /// Sends a whole request; the answer's status and body.
+    /// Sends a raw request and returns the response's status and body.
     pub async fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, &[u8])> {
         let status = self.send_for_status(request).await?;
         anyhow::ensure!(
@@ -65,7 +65,7 @@ impl Connection {
         Ok((status, &self.body))
     }
 
-    /// Sends a whole request; the answer's status. The body is still to be read.
+    /// Sends a raw request and returns the response's status, leaving the body unread.
     pub async fn send_for_status(&mut self, request: &[u8]) -> anyhow::Result<u16> {
         self.stream.get_mut().write_all(request).await.context("send")?;
         self.head.clear();
@@ -81,14 +81,14 @@ impl Connection {
         status.context("no status line")
     }
 
-    /// A header of the last answer.
+    /// Returns a header of the last response.
     pub fn header(&self, name: &str) -> Option<&str> {
         let fields = self.head.lines().filter_map(|line| line.split_once(':'));
         let mut named = fields.filter(|(field, _)| field.eq_ignore_ascii_case(name));
         named.next().map(|(_, value)| value.trim())
     }
 
-    /// The next line of a body that ends with the connection; none at its end.
+    /// Reads the next line of a body that ends with the connection; `None` at its end.
     pub async fn body_line(&mut self) -> anyhow::Result<Option<String>> {
         let mut line = String::new();
         let read = self.stream.read_line(&mut line).await.context("read the body")?;
@@ -96,7 +96,7 @@ impl Connection {
     }
 }
 
-/// A request that posts the JSON `body`, with `credential` as its header line.
+/// Formats a `POST` request with the JSON `body`; `credential` is a complete header line.
 pub(crate) fn post(path: &str, credential: &str, body: &impl ToString) -> String {
     let body = body.to_string();
     let length = body.len();
@@ -106,7 +106,7 @@ pub(crate) fn post(path: &str, credential: &str, body: &impl ToString) -> String
     )
 }
 
-/// Gets `path` of the node at `address`, with its whole answer; fails unless it is 200.
+/// Fetches `path` from the node at `address` as JSON; fails unless the status is 200.
 pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Value> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;

@@ -1,4 +1,4 @@
-//! The images that the story's pods run, and copies of manifests that name them as another registry does.
+//! The container images of the demo, and copies of manifests with the image references replaced for another registry.
 
 use std::fs;
 use std::path::Path;
@@ -9,18 +9,17 @@ use sha2::{Digest as _, Sha256};
 pub use crate::compat::harness_images::*;
 use crate::harness::repository_root;
 
-/// One image.
+/// A container image that the demo runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Image {
-    /// The program in it.
+    /// Name of the binary in the image.
     pub program: &'static str,
-    /// How the manifests name it.
+    /// The image reference in the manifests.
     pub reference: &'static str,
-    /// Variable of the environment that says how `CLUSTER=current` names it.
+    /// The environment variable that gives the reference to use with `CLUSTER=current`.
     pub variable: &'static str,
 }
 
-/// All of them.
 pub const IMAGES: [Image; 3] = [
     Image {
         program: "confman-node",
@@ -39,13 +38,13 @@ pub const IMAGES: [Image; 3] = [
     },
 ];
 
-/// How the charts name the default of `spec.image`.
+/// The charts' default for `spec.image`.
 const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
 
-/// Text in a manifest, and what stands there instead.
+/// A text in a manifest and its replacement.
 pub type Replacement = (String, String);
 
-/// The reference of an image with this very program: another program's is another one, and nothing of it runs by mistake.
+/// Appends a digest of the binary to `reference`, so that an image of another build never runs by mistake.
 pub fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String> {
     let bytes = fs::read(binary).with_context(|| format!("read {}", binary.display()))?;
     let digest = Sha256::digest(&bytes);
@@ -53,10 +52,10 @@ pub fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String>
     Ok(format!("{reference}-{short}"))
 }
 
-/// What the manifests say instead of each image's reference.
+/// Maps each default image reference to the pushed one, which `variable` looks up in the environment.
 ///
 /// # Errors
-/// When a variable is not set; the error says how to make and name the image.
+/// If a variable is not set; the error explains how to build and push the image.
 pub fn pushed_image_replacements(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
     let mut missing = Vec::new();
@@ -88,7 +87,8 @@ fn push_instructions(image: Image) -> String {
     )
 }
 
-/// How a role's subject names a Kubernetes user. What stands before a slash is a realm, so a name with one says its own.
+/// Converts a Kubernetes username to a role subject. A prefix before a slash means a realm, so names with a slash get
+/// an explicit one.
 pub fn role_subject(username: &str) -> String {
     match username
         .strip_prefix("system:serviceaccount:")
@@ -100,8 +100,8 @@ pub fn role_subject(username: &str) -> String {
     }
 }
 
-/// Copies the manifest, or folder of manifests, at `path` (from the repository's root) into `folder`, with the replacements.
-/// Returns the path of the copy.
+/// Copies the manifest or manifest directory at `path` (relative to the repository root) into `dir`, applying
+/// `replacements`. Returns the path of the copy.
 pub fn copy_manifest(path: &str, dir: &Path, replacements: &[Replacement]) -> anyhow::Result<String> {
     let original = repository_root().join(path);
     let name = original.file_name().context("a manifest has a name")?;
@@ -114,7 +114,7 @@ pub fn copy_manifest(path: &str, dir: &Path, replacements: &[Replacement]) -> an
     let entries = fs::read_dir(&original).with_context(|| format!("list {}", original.display()))?;
     for entry in entries {
         let entry = entry.context("list the manifests")?;
-        // Like `kubectl apply -f`, this skips subfolders.
+        // Like `kubectl apply -f`, this skips subdirectories.
         if entry.path().is_file() {
             copy_file(&entry.path(), &copy.join(entry.file_name()), replacements)?;
         }

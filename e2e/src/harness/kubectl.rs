@@ -1,4 +1,4 @@
-//! `kubectl` as a person types it: every command is shown, and so is what it answered.
+//! Runs `kubectl` as a user would, showing each command and its output.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -12,40 +12,39 @@ pub use crate::compat::harness_kubectl::*;
 use crate::harness::console::{Console, PollResult};
 use crate::harness::repository_root;
 
-/// How a command is run in a person's name.
+/// How a command is run as a particular user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Identity {
-    /// The kubeconfig has a context with own credentials for each person.
+    /// The kubeconfig has a context with separate credentials for each user.
     Context,
     /// The kubeconfig's user may impersonate.
     Impersonation,
 }
 
-/// One Kubernetes, spoken to through `kubectl`.
+/// A `kubectl` bound to one Kubernetes cluster.
 #[derive(Clone, Debug)]
 pub struct Kubectl {
-    /// The program.
+    /// Path of the `kubectl` binary.
     pub program: PathBuf,
-    /// The kubeconfig; none for what `kubectl` finds by itself.
+    /// `None` uses the default kubeconfig.
     pub kubeconfig: Option<PathBuf>,
-    /// How people are told apart.
     pub identity: Identity,
-    /// More variables of the environment.
+    /// Additional environment variables.
     pub variables: Vec<(&'static str, String)>,
 }
 
-/// The word by which `kubectl` finds our plugin. It takes flags behind that word only.
+/// The subcommand of our plugin. `kubectl` accepts flags for a plugin only after this word.
 const PLUGIN: &str = "confman";
-/// What a terminal is told to forget the line that is on it.
+/// The escape sequence that erases the current terminal line.
 const ERASE_LINE: &str = "\u{1b}[K";
-/// How a question of the plugin ends.
+/// The end of the plugin's confirmation prompt.
 const PROMPT_SUFFIX: &str = "[y/N] ";
-/// More than one line of shell asks.
+/// More prompts than any one shell snippet shows.
 const MAX_PROMPTS: usize = 8;
 
 impl Kubectl {
-    /// The same for people who work in the Kubernetes namespace `namespace`: a kubeconfig in `folder`, laid over the present
-    /// one, says so for every context. The present one stays as it is.
+    /// Returns a copy whose contexts all default to `namespace`. Writes an overlay kubeconfig into `dir` and leaves the
+    /// current one unchanged.
     pub fn with_namespace(&self, namespace: &str, dir: &Path) -> anyhow::Result<Self> {
         let current: Value = serde_json::from_str(&self.run_silently(&["config", "view", "-o", "json"])?)?;
         let mut overlay = json!({"apiVersion": "v1", "kind": "Config"});
@@ -69,10 +68,10 @@ impl Kubectl {
         })
     }
 
-    /// Runs a command as `person` (none: the admin), shows it and its output.
+    /// Runs a command as `user` (`None` for the admin), and shows it and its output.
     ///
     /// # Errors
-    /// When it fails; the error holds what it printed.
+    /// If the command fails; the error includes its stderr.
     pub fn run(&self, console: &Console, user: Option<&str>, arguments: &[&str]) -> anyhow::Result<String> {
         console.command(&self.format_command(user, arguments));
         let printed = stdout_or_error(&self.execute(user, arguments)?)?;
@@ -80,17 +79,17 @@ impl Kubectl {
         Ok(printed)
     }
 
-    /// Runs a command of which only the command is worth showing.
+    /// Runs a command and shows it, but not its output.
     pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
         console.command(&self.format_command(None, arguments));
         stdout_or_error(&self.execute(None, arguments)?).map(drop)
     }
 
-    /// Runs lines of shell on a terminal where somebody types `y` whenever they are asked; shows it and what is on the
-    /// terminal in the end, and returns that.
+    /// Runs shell `lines` in a pseudo-terminal and answers `y` to every prompt. Shows the lines, then shows and returns
+    /// the final terminal contents.
     ///
     /// # Errors
-    /// When it fails; the error holds what was on the terminal.
+    /// If the shell fails; the error includes the terminal contents.
     pub fn run_confirming_prompts(&self, console: &Console, lines: &str) -> anyhow::Result<String> {
         console.command(lines);
         let mut command = self.with_environment(Command::new("script"));
@@ -101,11 +100,11 @@ impl Kubectl {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         let mut child = command.spawn().context("run script(1), which brings a terminal")?;
-        // Held until the end: a terminal whose input ends is one that somebody has left.
+        // Keep stdin open until the end: closing it looks like the user leaving the terminal.
         let mut stdin = child.stdin.take().context("script(1) reads")?;
         stdin.write_all(&b"y\n".repeat(MAX_PROMPTS)).context("answer")?;
         let output = child.wait_with_output().context("wait for the terminal")?;
-        // What was typed in advance is not beside its question.
+        // The answers were typed ahead, so put each one next to its prompt.
         let text = String::from_utf8_lossy(&output.stdout).replace(PROMPT_SUFFIX, &format!("{PROMPT_SUFFIX}y\n"));
         let visible_text = |line: &str| line.rsplit(ERASE_LINE).next().unwrap_or_default().trim_end().to_owned();
         let on_terminal = text.lines().map(visible_text).skip_while(|line| line == "y");
@@ -115,10 +114,10 @@ impl Kubectl {
         Ok(screen)
     }
 
-    /// Runs a command that must be refused, shows it and the refusal, and returns the refusal.
+    /// Runs a command that must be rejected, shows it and its error message, and returns the message.
     ///
     /// # Errors
-    /// When it is accepted.
+    /// If the command succeeds.
     pub fn run_expecting_rejection(
         &self,
         console: &Console,
@@ -145,7 +144,7 @@ impl Kubectl {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// One object as JSON; none when it does not exist.
+    /// Fetches an object as JSON; `None` if it does not exist.
     pub fn get(&self, namespace: &str, kind: &str, name: &str) -> anyhow::Result<Option<Value>> {
         let printed = self.run_silently(&["-n", namespace, "get", kind, name, "--ignore-not-found", "-o", "json"])?;
         if printed.trim().is_empty() {
@@ -156,7 +155,7 @@ impl Kubectl {
             .context("read what kubectl printed")
     }
 
-    /// Waits until `look` finds something in the object.
+    /// Polls the object until `check` returns `Found`.
     pub fn wait_for<T>(
         &self,
         console: &Console,
@@ -172,14 +171,14 @@ impl Kubectl {
         })
     }
 
-    /// The command as a person would type it.
+    /// Formats the command as a user would type it.
     pub fn format_command(&self, user: Option<&str>, arguments: &[&str]) -> String {
         let words = self.arguments_for_user(user, arguments);
         let words: Vec<_> = words.iter().map(|word| shell_quote(word)).collect();
         format!("kubectl {}", words.join(" "))
     }
 
-    /// The command, to be run by the caller; relative paths start at the repository's root.
+    /// Builds the command for the caller to run; its working directory is the repository root.
     pub fn command(&self, user: Option<&str>, arguments: &[&str]) -> Command {
         let mut command = self.with_environment(Command::new(&self.program));
         command
@@ -220,14 +219,14 @@ impl Kubectl {
     }
 }
 
-/// What a command printed.
+/// Returns the command's stdout, or its stderr as an error if it failed.
 fn stdout_or_error(output: &Output) -> anyhow::Result<String> {
     let stderr = String::from_utf8_lossy(&output.stderr);
     anyhow::ensure!(output.status.success(), "{}", stderr.trim());
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// An argument as a shell takes it.
+/// Quotes `argument` for a shell, if necessary.
 pub(crate) fn shell_quote(argument: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,@".contains(letter);
     if !argument.is_empty() && argument.chars().all(plain) {
@@ -237,18 +236,18 @@ pub(crate) fn shell_quote(argument: &str) -> String {
     }
 }
 
-/// The text at a JSON pointer (RFC 6901), empty where there is none.
+/// Returns the string at a JSON pointer (RFC 6901), or `""` if there is none.
 pub fn text_at<'a>(object: &'a Value, pointer: &str) -> &'a str {
     object.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The condition of this type in an object's status.
+/// Returns the status condition of type `kind`.
 pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     let conditions = object.pointer("/status/conditions")?.as_array()?;
     conditions.iter().find(|condition| text_at(condition, "/type") == kind)
 }
 
-/// Found when the condition is `True` for the newest generation; otherwise what it says.
+/// Returns `Found` if the condition is `True` for the current generation, and otherwise its reason and message.
 pub fn check_condition(object: &Value, kind: &str) -> PollResult<()> {
     let Some(condition) = condition(object, kind) else {
         return PollResult::NotYet(format!("no condition {kind} yet"));

@@ -1,4 +1,5 @@
-//! The Kubernetes that the story plays on: our own local one, kind, or the one that the kubeconfig names.
+//! Manages the Kubernetes cluster that the demo runs on: the local one from `e2e/kube`, kind, or the kubeconfig's
+//! current context.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -17,9 +18,9 @@ use crate::harness::repository_root;
 pub const SYSTEM_NAMESPACE: &str = "confman-system";
 /// Kubernetes namespace of the samples.
 pub const NAMESPACE: &str = "confman-demo";
-/// Everything that comes once for each Kubernetes.
+/// The manifest of everything that is installed once per Kubernetes cluster.
 pub const INSTALL_MANIFEST: &str = "manifests/install.yaml";
-/// Label of the operator's Kubernetes namespace where the story brought it: whose it is.
+/// Label on the operator's Kubernetes namespace that names the demo run that created it.
 const OWNER_LABEL: &str = "confman.io/story";
 
 /// Which Kubernetes to use; `CLUSTER` in the environment.
@@ -29,7 +30,7 @@ pub enum Origin {
     Local,
     /// A kind cluster, in Docker.
     Kind,
-    /// The current context of the kubeconfig. Nothing of the cluster itself is started or removed.
+    /// The current context of the kubeconfig. The cluster itself is neither started nor removed.
     Current,
 }
 
@@ -45,19 +46,17 @@ impl Origin {
     }
 }
 
-/// A Kubernetes that is up.
+/// A handle to a Kubernetes cluster.
 #[derive(Clone, Debug)]
 pub struct Kubernetes {
-    /// Where it comes from.
     pub origin: Origin,
-    /// Its name on this machine; two names never collide.
+    /// The cluster's name on this machine; clusters with different names never collide.
     pub name: String,
-    /// How to speak to it.
     pub kubectl: Kubectl,
 }
 
 impl Kubernetes {
-    /// Brings one up for `use_it`, and takes it down whatever happened; the first error is the one to report.
+    /// Starts a cluster, runs `body` on it, and always removes it afterwards. Returns the first error.
     pub fn with_temporary_cluster(
         console: &Console,
         name: &str,
@@ -73,14 +72,14 @@ impl Kubernetes {
         result.and(teardown)
     }
 
-    /// Starts it where it has to be started; starting again is harmless.
+    /// Starts the cluster if necessary; idempotent.
     pub fn up(console: &Console, origin: Origin, name: &str) -> anyhow::Result<Self> {
         let started = Instant::now();
         let kubernetes = Self::new(origin, name)?;
         match origin {
             Origin::Local => run(console, "e2e/kube/cluster", &["up", "--name", name, "--level", "node"])?,
             Origin::Kind => {
-                // A kubeconfig of its own: the person's current context stays what it is.
+                // Use a separate kubeconfig, so that the user's current context is unchanged.
                 let kubeconfig = demo_dir(origin, name)?.join("kubeconfig").display().to_string();
                 let verb: &[_] = if kind_clusters()?.iter().any(|known| known == name) {
                     &["export", "kubeconfig"]
@@ -97,11 +96,11 @@ impl Kubernetes {
             .lines()
             .find(|line| line.starts_with("Server Version"))
             .unwrap_or_default();
-        console.done(&format!("Kubernetes answers: {server}"), started.elapsed());
+        console.done(&format!("Kubernetes is up: {server}"), started.elapsed());
         Ok(kubernetes)
     }
 
-    /// Starts the control level of a local one: an API server without pods, for which nobody need be root.
+    /// Starts only the control plane of a local cluster: an API server without pods, which does not need root.
     pub fn up_without_pods(console: &Console, name: &str) -> anyhow::Result<Self> {
         let kubernetes = Self::new(Origin::Local, name)?;
         let up = ["up", "--name", name, "--level", "control"];
@@ -109,7 +108,7 @@ impl Kubernetes {
         Ok(kubernetes)
     }
 
-    /// The same without starting anything.
+    /// Returns a handle to the cluster without starting it.
     pub fn new(origin: Origin, name: &str) -> anyhow::Result<Self> {
         let impersonating = |kubeconfig| Kubectl {
             program: PathBuf::from("kubectl"),
@@ -134,7 +133,8 @@ impl Kubernetes {
         })
     }
 
-    /// Ends this Kubernetes when this process ends, however that comes about; for tests, which leave nothing behind.
+    /// Arranges for a local cluster to be removed when this process exits for any reason, so that tests leave nothing
+    /// behind.
     pub fn remove_on_process_exit(&self) -> anyhow::Result<()> {
         if self.origin == Origin::Local {
             let status = Command::new(repository_root().join("e2e/kube/end-with"))
@@ -146,7 +146,7 @@ impl Kubernetes {
         Ok(())
     }
 
-    /// Makes the image `reference` from a program and lets the pods use it.
+    /// Builds the image `reference` from a binary and loads it into the cluster.
     pub fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
         let archive = tempfile::Builder::new()
             .suffix(".tar")
@@ -169,7 +169,7 @@ impl Kubernetes {
         }
     }
 
-    /// Removes it with everything that it left on this machine.
+    /// Removes the cluster and its files on this machine; for `Origin::Current`, only what the demo installed.
     pub fn down(&self, console: &Console) -> anyhow::Result<()> {
         let started = Instant::now();
         match self.origin {
@@ -184,7 +184,8 @@ impl Kubernetes {
                     return Ok(());
                 };
                 anyhow::ensure!(owner == self.name, "{}", already_installed_message(&owner));
-                // While the operator still runs: its pods go first, then what they needed.
+                // Delete the samples' namespace while the operator still runs: its pods go first, then what they depend
+                // on.
                 for what in [["namespace", NAMESPACE], ["-f", INSTALL_MANIFEST]] {
                     let delete = ["delete", what[0], what[1], "--ignore-not-found"];
                     self.kubectl.run(console, None, &delete)?;
@@ -196,7 +197,8 @@ impl Kubernetes {
         Ok(())
     }
 
-    /// Takes the API server away for `time`, where it is ours to stop; pods go on. False where nothing was done.
+    /// Stops the API server for `time` while pods keep running. Returns `false`, and does nothing, unless the cluster
+    /// is local.
     pub fn stop_api_server_for(&self, console: &Console, time: Duration) -> anyhow::Result<bool> {
         if self.origin != Origin::Local {
             return Ok(false);
@@ -208,7 +210,7 @@ impl Kubernetes {
         Ok(true)
     }
 
-    /// A folder for what belongs to this Kubernetes on this machine; it goes with it.
+    /// A directory for this cluster's files, which is removed with the cluster.
     pub fn dir(&self) -> anyhow::Result<PathBuf> {
         demo_dir(self.origin, &self.name)
     }
@@ -218,7 +220,8 @@ impl Kubernetes {
         std::fs::remove_dir_all(&dir).with_context(|| format!("remove {}", dir.display()))
     }
 
-    /// On a Kubernetes that is somebody's own, nothing may be replaced, and later removed, that the story did not bring.
+    /// Marks an existing cluster as used by this demo. Fails if it has another Confman, which the demo would replace
+    /// and later remove.
     fn claim(&self, console: &Console) -> anyhow::Result<()> {
         match self.owner()? {
             Some(owner) if owner == self.name => return Ok(()),
@@ -245,7 +248,7 @@ impl Kubernetes {
         self.kubectl.run(console, None, &add_label).map(drop)
     }
 
-    /// Who brought Confman to this Kubernetes: the name in a label, empty for somebody else; none where there is none.
+    /// Returns the demo run that installed Confman: `""` if it was installed otherwise, `None` if it is not installed.
     fn owner(&self) -> anyhow::Result<Option<String>> {
         let printed =
             self.kubectl
@@ -288,7 +291,7 @@ fn demo_dir(origin: Origin, name: &str) -> anyhow::Result<PathBuf> {
     Ok(dir)
 }
 
-/// Where builds and clusters live.
+/// The directory for builds and local clusters.
 pub(crate) fn cache_dir() -> anyhow::Result<PathBuf> {
     let home = std::env::var_os("HOME").context("HOME is not set")?;
     Ok(PathBuf::from(home).join(".cache/confman"))
@@ -309,7 +312,7 @@ fn kind_clusters() -> anyhow::Result<Vec<String>> {
         .collect())
 }
 
-/// Runs a program of the repository or of the machine; its output shows how far it is, and stays if it fails.
+/// Runs a repository script or a system binary. Its output is shown as progress, and included in the error on failure.
 fn run(console: &Console, program: &str, arguments: &[&str]) -> anyhow::Result<()> {
     console.command(&format!("{program} {}", arguments.join(" ")));
     let started = Instant::now();
@@ -323,7 +326,7 @@ fn run(console: &Console, program: &str, arguments: &[&str]) -> anyhow::Result<(
         .stdout(writer.try_clone().context("share the pipe")?)
         .stderr(writer);
     let mut child = command.spawn().with_context(|| format!("run {program}"))?;
-    // The command holds the writing ends; with them the pipe would never end.
+    // `command` holds the write ends of the pipe; while they are open, the reader never sees EOF.
     drop(command);
     let mut printed = Vec::new();
     for line in BufReader::new(reader).lines() {

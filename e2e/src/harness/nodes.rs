@@ -1,4 +1,4 @@
-//! A Confman cluster of plain processes on the loopback address, bootstrapped the way the operator does it.
+//! Runs a Confman cluster as local processes on the loopback address, bootstrapped as the operator would do it.
 
 mod fixture;
 
@@ -15,28 +15,26 @@ pub(crate) use self::fixture::{Addresses, ClusterFixture};
 use crate::harness::http::Connection;
 use crate::harness::processes::{Process, free_ports, workspace_binary};
 
-/// How long a node may take to answer, and a cluster to find its leader.
+/// How long a node may take to start, and a cluster to elect a leader.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
-/// Longest wait for an answer to the courier.
 const OPERATOR_CLIENT_TIMEOUT: Duration = Duration::from_secs(15);
-/// Pause between two looks at a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What to start.
+/// Configuration of a local cluster.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The `confman-node` program.
+    /// Path of the `confman-node` binary.
     pub program: PathBuf,
-    /// Where data, certificates and logs go; made when missing, never removed here.
+    /// Directory for data, certificates and logs; created if missing, and never removed by the harness.
     pub folder: PathBuf,
-    /// How many nodes: 1 to 7.
+    /// Number of nodes: 1 to 7.
     pub nodes: usize,
-    /// Who can log in besides the API keys.
+    /// Login methods in addition to API keys.
     pub identity: Identity,
 }
 
 impl Options {
-    /// So many nodes of this build below `folder`, which know API keys only.
+    /// Options for `nodes` nodes of this build under `dir`, with API key authentication only.
     pub fn new(dir: &Path, nodes: usize) -> anyhow::Result<Self> {
         Ok(Self {
             program: workspace_binary("confman-node")?,
@@ -47,18 +45,18 @@ impl Options {
     }
 }
 
-/// Running nodes; dropping them ends the processes.
+/// A running local cluster; dropping it kills the processes.
 #[derive(Debug)]
 pub struct LocalNodes {
     nodes: Vec<Process>,
-    /// How each was started.
+    /// The command that started each node, for restarts.
     commands: Vec<Command>,
     dir: PathBuf,
     /// `127.0.0.1:port` of each node's public HTTP port.
     pub http: Vec<String>,
-    /// An API key that holds the admin role on `/`; direct writes are allowed there.
+    /// An API key with the admin role on `/`, where direct writes are allowed.
     pub api_key: String,
-    /// More such keys, for those who watch.
+    /// More admin keys, for watch clients.
     pub watch_keys: Vec<String>,
 }
 
@@ -92,17 +90,17 @@ impl LocalNodes {
         Ok(started)
     }
 
-    /// Fails when a node has ended, with the end of its log.
+    /// Fails if a node has exited; the error includes the tail of its log.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         self.nodes.iter_mut().try_for_each(Process::expect_running)
     }
 
-    /// The processes.
     pub fn processes(&self) -> &[Process] {
         &self.nodes
     }
 
-    /// Ends the nodes as Kubernetes does: a program that counts what it does writes that only then.
+    /// Stops the nodes with SIGTERM, as Kubernetes does. An instrumented binary writes its profile only on a clean
+    /// exit.
     pub fn stop(mut self) -> anyhow::Result<()> {
         self.nodes.iter().try_for_each(|node| node.signal("TERM"))?;
         for node in &mut self.nodes {
@@ -112,7 +110,8 @@ impl LocalNodes {
         Ok(())
     }
 
-    /// Has the nodes trust the service accounts of a Kubernetes, as the operator does: by `ConfigMap` entries in a folder.
+    /// Makes the nodes trust a Kubernetes cluster's service account tokens, by writing the files that the operator
+    /// would mount from a `ConfigMap`.
     pub fn trust_service_accounts(&self, issuer: &str, jwks: &str) -> anyhow::Result<()> {
         let dir = self.dir.join(SERVICE_ACCOUNTS_DIR);
         std::fs::create_dir_all(&dir).context("make the folder of the issuer")?;
@@ -120,7 +119,7 @@ impl LocalNodes {
         std::fs::write(dir.join("jwks"), jwks).context("write its keys")
     }
 
-    /// Kills a node, takes everything away that it has, and starts it again.
+    /// Kills a node, deletes its data, and starts it again.
     pub fn wipe_and_restart(&mut self, ordinal: usize) -> anyhow::Result<()> {
         let name = node_name(ordinal);
         let node = self.nodes.get_mut(ordinal).context("no such node")?;
@@ -130,7 +129,7 @@ impl LocalNodes {
         Ok(())
     }
 
-    /// Kills a node and starts it again; how long it takes until it can answer as the whole cluster does.
+    /// Kills and restarts a node; returns the time until it can serve linearizable reads.
     pub async fn restart(&mut self, ordinal: usize) -> anyhow::Result<Duration> {
         let node = self.nodes.get_mut(ordinal).context("no such node")?;
         node.kill();
@@ -153,7 +152,7 @@ fn node_name(ordinal: usize) -> String {
     format!("node-{ordinal}")
 }
 
-/// Succeeds once the node with this public HTTP port can answer as the whole cluster does.
+/// Succeeds if the node at the public address `http` can serve linearizable reads.
 pub(crate) async fn check_ready(http: &str) -> anyhow::Result<()> {
     let probe = async {
         let mut connection = Connection::open(http).await?;
@@ -166,7 +165,7 @@ pub(crate) async fn check_ready(http: &str) -> anyhow::Result<()> {
     response.context("no answer within 5 s")?
 }
 
-/// Tells the nodes who they are, and waits until one of them leads; ends early where `expect_running` fails.
+/// Initialises the cluster and waits for a leader; returns early if `expect_running` fails.
 pub(crate) async fn bootstrap(
     client: &OperatorClient,
     initialise: &InitialiseRequest,

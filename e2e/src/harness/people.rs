@@ -1,4 +1,5 @@
-//! Those who ask and those who approve: people who log in with tokens of an issuer that the nodes know by its key alone.
+//! Test users who submit and approve changes. They log in with tokens from a fake OIDC issuer, whose public key the
+//! nodes get inline.
 
 pub use crate::compat::harness_people::*;
 use anyhow::Context as _;
@@ -12,24 +13,24 @@ use sha2::{Digest as _, Sha256};
 const ISSUER: &str = "https://issuer.example.com";
 /// Longer than any run.
 const TOKEN_TTL_SECS: i64 = 24 * 60 * 60;
-/// Tokens are this old, so that a node whose clock is behind takes them too.
+/// Tokens are backdated by this much, so that a node whose clock is behind accepts them.
 const TOKEN_BACKDATE_SECS: i64 = 3 * 60 * 60;
 
-/// Who asks for changes.
+/// The user who submits changes.
 pub const AUTHOR: &str = "author";
-/// Who approves them.
+/// The user who approves changes.
 pub const REVIEWER: &str = "reviewer";
 
-/// The issuer of the people of the load.
+/// A fake OIDC issuer that signs tokens for the test users.
 pub struct TokenIssuer {
     key: SigningKey,
 }
 
 impl TokenIssuer {
-    /// Realm of them all.
+    /// The realm of all test users.
     pub const REALM: &str = "bench";
 
-    /// With a key of their own.
+    /// Creates an issuer with a new random signing key.
     pub fn new() -> Self {
         let seed: [u8; 32] = Sha256::digest(uuid::Uuid::new_v4().as_bytes()).into();
         Self {
@@ -37,7 +38,7 @@ impl TokenIssuer {
         }
     }
 
-    /// What a cluster must know to let them in.
+    /// The identity settings that make a cluster trust this issuer.
     pub fn identity(&self) -> anyhow::Result<Identity> {
         let public = URL_SAFE_NO_PAD.encode(self.key.verifying_key().to_bytes());
         let keys = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "bench", "alg": "EdDSA", "x": public}]});
@@ -55,7 +56,7 @@ impl TokenIssuer {
         })
     }
 
-    /// A token of `name`.
+    /// Issues a token for the user `name`.
     pub fn token(&self, name: &str) -> String {
         let now = jiff::Timestamp::now().as_second();
         let claims = json!({

@@ -1,4 +1,4 @@
-//! Child processes on this machine: started with a log file, watched through `/proc`, ended with their owner.
+//! Child processes of the harness: each logs to a file, is monitored through `/proc`, and is killed on drop.
 
 use std::fs::File;
 use std::net::TcpListener;
@@ -18,7 +18,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts `command` with output to `folder/name.log`.
+    /// Starts `command` with its output redirected to `dir/name.log`.
     pub fn start(name: &str, command: &mut Command, dir: &Path) -> anyhow::Result<Self> {
         let log = dir.join(format!("{name}.log"));
         let output = File::create(&log).with_context(|| format!("create {}", log.display()))?;
@@ -35,7 +35,7 @@ impl Process {
         })
     }
 
-    /// Fails when the process has ended, with the end of its log.
+    /// Fails if the process has exited; the error includes the tail of its log.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         let Some(status) = self.child.try_wait().context("ask for the process")? else {
             return Ok(());
@@ -46,27 +46,27 @@ impl Process {
         anyhow::bail!("{} ended with {status}; the end of its log:\n{tail}", self.name);
     }
 
-    /// Its id.
+    /// The process ID.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Where its output goes.
+    /// Path of the log file.
     pub fn log(&self) -> &Path {
         &self.log
     }
 
-    /// What it ended with; none while it runs.
+    /// The exit status, or `None` while the process is running.
     pub fn exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         self.child.try_wait().context("ask for the process")
     }
 
-    /// Waits until it has ended.
+    /// Waits for the process to exit.
     pub fn wait(&mut self) -> anyhow::Result<ExitStatus> {
         self.child.wait().context("wait for the process")
     }
 
-    /// Sends it a signal, named as `kill` names it: `STOP`.
+    /// Sends a signal by its `kill` name, such as `STOP`.
     pub fn signal(&self, name: &str) -> anyhow::Result<()> {
         let mut command = Command::new("kill");
         let status = command.args(["-s", name]).arg(self.id().to_string()).status();
@@ -74,7 +74,6 @@ impl Process {
         Ok(())
     }
 
-    /// Its memory.
     pub fn memory(&self) -> MemoryUsage {
         MemoryUsage::for_pid(self.child.id())
     }
@@ -83,14 +82,12 @@ impl Process {
 /// Resident memory of a process in KiB, as the kernel counts it (proc(5)); 0 once the process is gone.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryUsage {
-    /// Now.
     pub now_kib: u64,
-    /// The most so far.
     pub peak_kib: u64,
 }
 
 impl MemoryUsage {
-    /// That of the process with this id.
+    /// Reads the current and peak resident memory of the process `pid`.
     pub fn for_pid(pid: u32) -> Self {
         let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
         let field = |name: &str| {
@@ -105,14 +102,14 @@ impl MemoryUsage {
 }
 
 impl Process {
-    /// Processor time that it has used, user and system together.
+    /// CPU time used so far, user plus system.
     pub fn cpu_time(&self) -> Duration {
         read_cpu_time(&self.id().to_string())
     }
 
-    /// Ends it with signal 9.
+    /// Kills the process with SIGKILL and reaps it.
     pub fn kill(&mut self) {
-        // Both fail only for a process that has ended already.
+        // Both calls fail only if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -124,7 +121,7 @@ impl Drop for Process {
     }
 }
 
-/// The memory of every process whose command line begins with `command` and whose control group names `group`.
+/// The memory use of each process that `find_pids` finds.
 pub fn find_memory_usage(command: &str, group: &str) -> anyhow::Result<Vec<MemoryUsage>> {
     Ok(find_pids(command, group)?
         .into_iter()
@@ -132,7 +129,7 @@ pub fn find_memory_usage(command: &str, group: &str) -> anyhow::Result<Vec<Memor
         .collect())
 }
 
-/// The ids of those processes.
+/// The IDs of the processes whose command line starts with `command` and whose cgroup path contains `group`.
 pub fn find_pids(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir("/proc").context("list the processes")? {
@@ -140,7 +137,7 @@ pub fn find_pids(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
         let Some(id) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else {
             continue;
         };
-        // A process that ends meanwhile has neither.
+        // A process that exits meanwhile has neither file.
         let read = |file: &str| std::fs::read_to_string(entry.path().join(file)).unwrap_or_default();
         if read("cmdline").replace('\0', " ").starts_with(command) && read("cgroup").contains(group) {
             found.push(id);
@@ -149,7 +146,7 @@ pub fn find_pids(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
     Ok(found)
 }
 
-/// Processor time that this process has used, user and system together.
+/// CPU time used by the current process, user plus system.
 pub fn own_cpu_time() -> Duration {
     read_cpu_time("self")
 }
@@ -166,7 +163,7 @@ fn read_cpu_time(process: &str) -> Duration {
     Duration::from_millis(ticks.sum::<u64>() * 10)
 }
 
-/// A program of the workspace: it lies beside this one, or one folder up when this one is a test.
+/// Finds a workspace binary next to the current executable, or one directory up if that is a test.
 pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("find this program")?;
     let candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
@@ -174,9 +171,9 @@ pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     found.with_context(|| format!("{name} is not built: run `make build`"))
 }
 
-/// `count` different free ports of the loopback address.
+/// Finds `count` distinct free ports on the loopback address.
 pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    // All are held until all are known, so that no port is given twice.
+    // Keep all listeners open until the end, so that no port is returned twice.
     let listeners: Vec<_> = (0..count)
         .map(|_| TcpListener::bind("127.0.0.1:0"))
         .collect::<Result<_, _>>()

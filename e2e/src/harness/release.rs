@@ -8,12 +8,12 @@ use serde_json::Value;
 
 use crate::harness::repository_root;
 
-/// A line of `e2e/testdata/releases.txt`.
+/// A past release: one line of `e2e/testdata/releases.txt`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Release {
     /// For example `0.2.0`.
     pub version: &'static str,
-    /// The highest cluster version that it supports.
+    /// The highest cluster version that the release supports.
     pub cluster_version: u16,
 }
 
@@ -55,7 +55,7 @@ impl Release {
         ["confman-crds", "confman"].map(|chart| format!("e2e/testdata/{version}/{chart}-{version}.tgz"))
     }
 
-    /// The recorded custom resources. There are none of 0.1.0.
+    /// The recorded custom resources; empty for 0.1.0.
     pub fn resources(self) -> anyhow::Result<Vec<Value>> {
         if self.version == "0.1.0" {
             return Ok(Vec::new());

@@ -18,10 +18,10 @@ struct History {
     is_deleted: bool,
 }
 
-/// By kind and name.
+/// Object histories by kind and name.
 type Objects = BTreeMap<(&'static str, String), History>;
 
-/// The running watches. Dropping it stops them.
+/// The running watches, which stop on drop.
 pub(crate) struct Watcher {
     objects: Arc<Mutex<Objects>>,
     processes: Mutex<Vec<Child>>,
@@ -54,7 +54,7 @@ impl Watcher {
         Ok(watcher)
     }
 
-    /// Fails if a watch has ended, after which the recorded objects would be stale.
+    /// Fails if a watch has exited, because the recorded objects would then be stale.
     pub(crate) fn ensure_running(&self) -> anyhow::Result<()> {
         for process in lock(&self.processes).iter_mut() {
             anyhow::ensure!(process.try_wait()?.is_none(), "`kubectl get --watch` has ended");
@@ -92,7 +92,7 @@ impl Watcher {
 impl Drop for Watcher {
     fn drop(&mut self) {
         for process in lock(&self.processes).iter_mut() {
-            // It may have ended already.
+            // The process may have exited already.
             let _ = process.kill();
             let _ = process.wait();
         }

@@ -1,4 +1,5 @@
-//! An application as its pods read it: values over three levels, and a `ServiceAccount` with a token for each pod.
+//! A simulated application for benchmarks: values in three nested namespaces, and a `ServiceAccount` with one token per
+//! pod.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,6 @@ use crate::harness::http::{Connection, post};
 use crate::harness::nodes::LocalNodes;
 
 const ISSUER: &str = "https://kubernetes.default.svc";
-/// Size of each value.
 pub(super) const VALUE_BYTES: usize = 40;
 pub(super) const ACCEPT_DOTENV: &str = "accept: text/x-dotenv";
 
@@ -24,7 +24,7 @@ pub(super) const ACCEPT_DOTENV: &str = "accept: text/x-dotenv";
 pub(super) struct ServiceAccount(RsaKeyPair);
 
 impl ServiceAccount {
-    /// Makes `nodes` trust its tokens.
+    /// Creates the account and waits until all `nodes` accept its tokens.
     pub(super) async fn trusted_by(nodes: &LocalNodes) -> anyhow::Result<Self> {
         let text: String = include_str!("../../../node/oidc-testing/rsa-key.base64")
             .split_whitespace()
@@ -71,12 +71,12 @@ impl ServiceAccount {
     }
 }
 
-/// A GET with a token and further `headers`.
+/// Formats a `GET` request with a bearer token and additional `headers`.
 pub(super) fn get_request(path: &str, token: &str, headers: &str) -> String {
     format!("GET {path} HTTP/1.1\r\nhost: confman\r\nauthorization: Bearer {token}\r\n{headers}\r\n\r\n")
 }
 
-/// Creates `paths`, which the `ServiceAccount` may read.
+/// Creates the config namespaces at `paths`, readable by the `ServiceAccount`.
 pub(super) async fn create_namespaces(nodes: &LocalNodes, paths: &[String]) -> anyhow::Result<()> {
     let mut connection = Connection::open(&nodes.http[0]).await?;
     for path in paths {
@@ -89,7 +89,7 @@ pub(super) async fn create_namespaces(nodes: &LocalNodes, paths: &[String]) -> a
     Ok(())
 }
 
-/// Writes to the keys of `namespace`.
+/// Opens a client that writes the keys of `namespace`.
 pub(super) async fn open_writer(nodes: &LocalNodes, namespace: &str, keys: u64) -> anyhow::Result<ConfmanClient> {
     let work = Workload {
         operation: Operation::Put,
@@ -123,7 +123,7 @@ pub(super) async fn fill(nodes: &LocalNodes, root: &str, keys: u64) -> anyhow::R
     Ok(format!("{root}/team/app"))
 }
 
-/// Sends prepared requests in turns.
+/// A client that sends prepared requests round-robin.
 pub(super) struct Reader {
     pub(super) connection: Connection,
     pub(super) requests: std::sync::Arc<[String]>,

@@ -1,4 +1,4 @@
-//! A bare axum handler that answers every request with the same value: how fast reads could be at best.
+//! A bare axum server that returns the same value for every request: the upper bound for read throughput.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use crate::harness::http::Connection;
 use crate::harness::processes::{Process, free_ports};
 
-/// Starts this program again as the bare server, with its log in `folder`; its address.
+/// Re-executes this binary as the bare server, logging to `dir`; returns its address and process.
 pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Process)> {
     let port = free_ports(1)?.first().copied().context("no free port")?;
     let address = format!("127.0.0.1:{port}");
@@ -26,12 +26,12 @@ pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Pro
     Ok((address, server))
 }
 
-/// Serves on `127.0.0.1:port` until the process ends.
+/// Serves on `127.0.0.1:port` until the process exits.
 pub async fn serve(port: u16, body_bytes: usize) -> anyhow::Result<()> {
     let body: &'static str = super::value(0, body_bytes).leak();
     let listener = TcpListener::bind(("127.0.0.1", port)).await.context("listen")?;
     let listener = listener.tap_io(|stream| {
-        // A connection that is broken already is answered by nobody.
+        // This fails only on a connection that is already broken.
         let _ = stream.set_nodelay(true);
     });
     let router = Router::new().fallback(async move || body);

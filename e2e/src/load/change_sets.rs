@@ -1,4 +1,4 @@
-//! Change sets of growing size: the time from the last approval until the values can be read.
+//! Benchmarks change sets of increasing size: the time from the last approval until the values can be read.
 
 use std::fmt;
 use std::path::Path;
@@ -47,7 +47,7 @@ impl fmt::Display for ChangeSetReport {
     }
 }
 
-/// Starts `nodes` nodes below `folder`, and publishes change sets of each size.
+/// Starts `nodes` nodes under `dir`, and publishes change sets of each size.
 pub async fn measure(dir: &Path, nodes: usize) -> anyhow::Result<ChangeSetReport> {
     let issuer = TokenIssuer::new();
     let options = Options {
@@ -68,7 +68,8 @@ pub async fn measure(dir: &Path, nodes: usize) -> anyhow::Result<ChangeSetReport
     Ok(ChangeSetReport(rows))
 }
 
-/// The time from sending the approval to the first node until the last node returns the set's last key.
+/// Publishes one change set. Returns the time from sending the approval to the first node until the last node serves
+/// the set's last key.
 async fn publish(cluster: &LocalNodes, issuer: &TokenIssuer, keys: u32, round: u64) -> anyhow::Result<Duration> {
     let (first, last) = cluster.http.first().zip(cluster.http.last()).context("no node")?;
     let [author, reviewer] = [AUTHOR, REVIEWER].map(|name| format!("authorization: Bearer {}", issuer.token(name)));

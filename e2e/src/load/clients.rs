@@ -1,4 +1,4 @@
-//! The clients of a load, each with its connections.
+//! Opens the benchmark clients and distributes their connections over the nodes.
 
 use anyhow::Context as _;
 
@@ -10,11 +10,11 @@ use super::namespaces::{self, DIRECT_NAMESPACE};
 use super::publish::PublishClient;
 use super::{Workload, etcd};
 
-/// Most bytes of values under way while nodes are filled: far less than makes them send writers away.
+/// Limit on the value bytes in flight while filling; far below the point where nodes reject writers.
 const MAX_FILL_BYTES_IN_FLIGHT: usize = 16 << 20;
 
-/// The nodes that each of `clients` clients calls: one of them; or all in turns where there are fewer clients than nodes,
-/// since one alone would have luck with its node or not.
+/// Returns the nodes that each client connects to: one each, or all of them if there are fewer clients than nodes, so
+/// that the result does not depend on which node a client gets.
 pub(super) fn assign_nodes(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
     let client_nodes = |client| {
         if clients < nodes {
@@ -26,7 +26,7 @@ pub(super) fn assign_nodes(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
     (0..clients).map(client_nodes).collect()
 }
 
-/// Writes `writes` values without measuring, to one key of `load` after the other.
+/// Writes `writes` values, cycling through the keys of `load`, without measuring.
 pub(super) async fn fill(load: &LoadOptions, writes: u64, target: &Target<'_>) -> anyhow::Result<()> {
     let first = target.http.first().context("no node")?;
     namespaces::create(first, target.api_key).await?;
@@ -64,7 +64,7 @@ pub(super) async fn open_clients(
     Ok(opened)
 }
 
-/// As [`open`], with as many connections to each node as the clients of etcd share.
+/// Like [`open_clients`], but over HTTP/2, with as many shared connections per node as the etcd clients use.
 pub(super) async fn open_http2_clients(
     target: &Target<'_>,
     clients: usize,

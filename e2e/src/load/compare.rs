@@ -1,4 +1,4 @@
-//! Confman beside etcd and a bare HTTP server: the same work by as many clients, systems in turns.
+//! Compares Confman with etcd and a bare HTTP server: the same workload and client counts, in alternating rounds.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -21,54 +21,54 @@ use crate::harness::processes::{MemoryUsage, Process};
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const MAX_OPERATIONS: u64 = 5_000_000;
-/// Clients that write every key once before anything is measured.
+/// Number of clients that write every key once before the measurement.
 pub(super) const FILL_CLIENTS: usize = 256;
 
-/// The bounds of a run.
+/// The parameters of a benchmark run.
 #[derive(Clone, Debug, Args)]
 pub struct LoadOptions {
-    /// Numbers of clients, one load each; without it each operation has its own.
+    /// Client counts to measure. Default: a list that depends on the operation.
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub clients: Vec<u16>,
-    /// Measured seconds of each load.
+    /// Duration of each measurement, in seconds.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=120))]
     pub seconds: u64,
-    /// How often everything is repeated, systems in turns.
+    /// Number of rounds; each round measures every system in turn.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=10))]
     pub rounds: u32,
-    /// Size of a value.
+    /// Size of a value, in bytes.
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(16..=1_048_576))]
     pub value_bytes: u32,
     /// Number of keys.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub keys: u64,
-    /// Nodes of each cluster.
+    /// Number of nodes in each cluster.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub nodes: u8,
-    /// Operations that begin each second, answered or not; without it each client waits for its answers.
+    /// Operations to start per second, regardless of responses. Default: each client waits for its previous response.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub rate: Option<u32>,
-    /// The etcd program.
+    /// Path of the etcd binary.
     #[arg(long, default_value_os_t = etcd::default_binary())]
     pub etcd: PathBuf,
 }
 
-/// Something to measure.
+/// One benchmark, with its default client counts.
 #[derive(Clone, Copy, Debug)]
 pub enum Task {
-    /// An operation on one key after the other, its name in the table, and numbers of clients.
+    /// A single-key operation, its name in the report, and the client counts.
     Each(Operation, &'static str, &'static [u16]),
-    /// The same by clients that share connections, of systems that give the choice.
+    /// Like `Each`, with clients that share HTTP/2 connections; Confman only.
     OverHttp2(Operation, &'static str, &'static [u16]),
-    /// Changes that a person approves.
+    /// Publish requests that one user submits and another approves.
     Publish(&'static [u16]),
 }
 
 /// Direct writes.
 pub const WRITES: Task = Task::Each(Operation::Put, "put", &[1, 64, 256, 1024]);
-/// Reads of whatever a node knows.
+/// Stale reads, served from a node's local state.
 pub const STALE_READS: Task = Task::Each(Operation::GetStale, "get stale", &[64, 256]);
-/// Everything.
+/// All benchmarks of the comparison.
 pub const TASKS: [Task; 7] = [
     WRITES,
     Task::OverHttp2(Operation::Put, "put", &[1, 64, 256, 1024]),
@@ -125,35 +125,35 @@ impl LoadOptions {
     }
 }
 
-/// Writes one key after the other, `writes` times in all.
+/// The plan for filling a cluster with `writes` values.
 pub(super) fn fill_plan(writes: u64) -> Plan {
     Plan::fixed_count(FILL_CLIENTS, writes, Duration::from_hours(2))
 }
 
-/// Running nodes, and who may do what there.
+/// The running nodes to benchmark, and the credentials for them.
 pub struct Target<'a> {
     /// `host:port` of each public HTTP port.
     pub http: &'a [String],
     /// An API key of an admin of `/`.
     pub api_key: &'a str,
-    /// Who asks for changes and approves them; none for nodes that do not know them.
+    /// The issuer for the author's and reviewer's tokens; `None` if the nodes do not trust it.
     pub people: Option<&'a TokenIssuer>,
-    /// The processes, as far as they are ours.
+    /// The node processes, for memory figures; empty if the tool did not start them.
     pub processes: &'a [Process],
 }
 
-/// What is measured.
+/// A system under test.
 #[derive(Clone, Copy, Debug)]
 pub enum System {
-    /// Nodes of our own.
+    /// A local Confman cluster.
     Confman,
-    /// As many processes of etcd.
+    /// A local etcd cluster of the same size.
     Etcd,
-    /// A handler that reads nothing.
+    /// An HTTP server that returns a constant.
     Bare,
 }
 
-/// What a run has found so far.
+/// Runs the benchmarks and accumulates their results.
 #[derive(Debug)]
 pub struct Findings {
     report: Report,
@@ -162,7 +162,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Nothing yet; `say` is told how far the run is.
+    /// Creates an empty set of results; `progress` prints progress lines.
     pub fn new(progress: fn(&str)) -> Self {
         Self {
             report: Report::default(),
@@ -171,7 +171,7 @@ impl Findings {
         }
     }
 
-    /// Measures `tasks` of one system after the other, as often as `load` says, with data below `folder`.
+    /// Runs `tasks` on each system in turn, for the rounds of `load`, with data under `dir`.
     pub async fn measure(
         &mut self,
         load: &LoadOptions,
@@ -181,7 +181,7 @@ impl Findings {
     ) -> anyhow::Result<()> {
         for round in 0..load.rounds {
             for system in systems {
-                // Removed at once: the next system must not wait for a disk that is full.
+                // Removed after each measurement, so that the next system does not get a full disk.
                 let dir = tempfile::tempdir_in(dir).context("create a folder for a round")?;
                 let measured = match system {
                     System::Confman => self.measure_local_confman(load, tasks, dir.path()).await,
@@ -194,7 +194,6 @@ impl Findings {
         Ok(())
     }
 
-    /// What was found.
     pub fn report(&self) -> &Report {
         &self.report
     }
@@ -216,7 +215,7 @@ impl Findings {
         cluster.stop()
     }
 
-    /// Measures `tasks` on nodes that run.
+    /// Runs `tasks` against running nodes.
     pub async fn measure_confman(
         &mut self,
         load: &LoadOptions,
@@ -268,7 +267,7 @@ impl Findings {
         let idle_kib = max_memory_kib(cluster.processes(), |memory| memory.now_kib);
         let open = |clients: usize, operation| -> Vec<Vec<_>> {
             let connect = |(client, client_nodes): (usize, Vec<usize>)| {
-                // The connections go to one node after the other; clients of a node share those to it.
+                // Connections are assigned to nodes round-robin; the clients of a node share its connections.
                 let connection = |node| cluster.client(client / nodes * nodes + node, load.work(operation));
                 client_nodes.into_iter().map(connection).collect()
             };
@@ -337,7 +336,7 @@ impl Findings {
     }
 }
 
-/// Of the process that has most.
+/// The maximum of `kib` over the memory use of `processes`.
 pub fn max_memory_kib(processes: &[Process], kib: impl Fn(MemoryUsage) -> u64) -> u64 {
     processes.iter().map(|process| kib(process.memory())).max().unwrap_or(0)
 }

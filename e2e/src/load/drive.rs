@@ -1,4 +1,5 @@
-//! The loop that every client runs: closed, each operation when the last one was answered, or open, at a given rate.
+//! The load driver. Clients run in a closed loop (each operation starts when the previous one completes) or an open
+//! loop (at a fixed rate).
 
 use std::future::Future;
 use std::sync::Arc;
@@ -11,24 +12,24 @@ use hdrhistogram::Histogram;
 pub use crate::compat::load_drive::*;
 use crate::harness::processes::own_cpu_time;
 
-/// How much load, and for how long at most.
+/// The size and duration of one measurement.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// Clients that run at once.
+    /// Number of concurrent clients.
     pub clients: usize,
-    /// Unmeasured time before.
+    /// Unmeasured time before the measurement.
     pub warm_up: Duration,
-    /// Measured time.
+    /// Maximum duration of the measurement.
     pub duration: Duration,
-    /// Most operations of all clients together, warm-up included.
+    /// Limit on the operations of all clients together, including the warm-up.
     pub most_operations: u64,
-    /// Operations a second of all clients together that begin whether or not the ones before are done; none: each client
-    /// waits for its answers. The time that an operation waited for its client counts as a part of its latency.
+    /// Operations to start per second across all clients, or `None` for a closed loop. The time that an operation waits
+    /// for a free client counts towards its latency.
     pub rate: Option<u32>,
 }
 
 impl Plan {
-    /// So many operations in a closed loop without a warm-up, within `duration`.
+    /// A closed loop of `max_operations` without a warm-up, which stops after `duration` at the latest.
     pub(super) fn fixed_count(clients: usize, max_operations: u64, duration: Duration) -> Self {
         Self {
             clients,
@@ -40,20 +41,17 @@ impl Plan {
     }
 }
 
-/// What came of one plan.
+/// The results of running one `Plan`.
 #[derive(Clone, Debug)]
 pub struct Measurement {
-    /// Operations that succeeded in the measured time.
+    /// Number of operations that succeeded during the measurement.
     pub operations: u64,
-    /// Operations that failed.
     pub failures: u64,
-    /// The first failure's text.
     pub first_failure: Option<String>,
-    /// Length of the measured time.
     pub elapsed: Duration,
-    /// Latency of the successful ones in microseconds.
+    /// Latencies of the successful operations, in microseconds.
     pub latency_us: Histogram<u64>,
-    /// Processor time that the driver itself used in the measured time: what the servers could not have.
+    /// CPU time that the driver itself used during the measurement, and that the servers therefore lacked.
     pub driver_processor: Duration,
 }
 
@@ -66,7 +64,7 @@ impl Measurement {
         operations / self.elapsed.as_secs_f64()
     }
 
-    /// Adds another run of the same plan.
+    /// Adds the results of another run of the same plan.
     pub fn merge(&mut self, other: &Self) -> anyhow::Result<()> {
         self.operations += other.operations;
         self.failures += other.failures;
@@ -79,13 +77,13 @@ impl Measurement {
     }
 }
 
-/// One connection's worth of load.
+/// One benchmark client.
 pub trait Client: Send + 'static {
-    /// Does operation number `sequence` and waits for its answer.
+    /// Runs operation number `sequence` and waits for its response.
     fn call(&mut self, sequence: u64) -> impl Future<Output = anyhow::Result<()>> + Send;
 }
 
-/// One client of several connections, which it uses in turns.
+/// A client with several connections, which it uses round-robin.
 impl<C: Client> Client for Vec<C> {
     async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
         let turn = sequence % u64::try_from(self.len().max(1)).context("count connections")?;
@@ -94,7 +92,7 @@ impl<C: Client> Client for Vec<C> {
     }
 }
 
-/// When operations are due.
+/// When operations are due, and the window in which they are measured.
 #[derive(Clone, Copy)]
 struct Schedule {
     first_sequence: u64,
@@ -105,7 +103,7 @@ struct Schedule {
 }
 
 impl Schedule {
-    /// Waits until the operation is due; when that was.
+    /// Waits until operation `sequence` is due, and returns its due time.
     async fn wait_for(&self, sequence: u64) -> Instant {
         let Some(rate) = self.rate else {
             return Instant::now();
@@ -117,7 +115,7 @@ impl Schedule {
     }
 }
 
-/// Runs `clients` until time or count is used up.
+/// Runs `clients` until the plan's duration or operation limit is reached.
 pub async fn drive<C: Client>(plan: Plan, clients: Vec<C>, first_sequence: u64) -> anyhow::Result<Measurement> {
     let sequence = Arc::new(AtomicU64::new(first_sequence));
     let start = Instant::now();
@@ -172,7 +170,7 @@ async fn run_client<C: Client>(
             Err(error) => {
                 measured.failures += 1;
                 measured.first_failure.get_or_insert_with(|| format!("{error:#}"));
-                // A server that refuses at once must not be asked a million times.
+                // Give up eventually, so that a server that rejects instantly does not cause a busy loop.
                 anyhow::ensure!(
                     measured.failures < 1_000,
                     "a client failed 1,000 times, first: {error:#}"

@@ -1,4 +1,4 @@
-//! Three etcd processes on the loopback address, and a client for the two calls that are compared.
+//! A local etcd cluster on the loopback address, and a gRPC client for the two compared operations, put and range.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -26,7 +26,7 @@ const FIRST_WRITE: Workload = Workload {
     value_bytes: 20,
 };
 
-/// Running etcd processes; dropping them ends them.
+/// A running etcd cluster; dropping it kills the processes.
 #[derive(Debug)]
 pub struct LocalEtcd {
     processes: Vec<Process>,
@@ -92,7 +92,7 @@ impl LocalEtcd {
         Ok(())
     }
 
-    /// Client number `index` of a load.
+    /// Creates client number `index`, on one of the shared connections.
     pub fn client(&self, index: usize, work: Workload) -> EtcdClient {
         EtcdClient {
             grpc: Grpc::new(self.channels[index % self.channels.len()].clone()),
@@ -101,19 +101,18 @@ impl LocalEtcd {
         }
     }
 
-    /// The processes.
     pub fn processes(&self) -> &[Process] {
         &self.processes
     }
 }
 
-/// The etcd program among the Kubernetes programs of `e2e/kube`.
+/// Path of the etcd binary that `e2e/kube` builds.
 pub fn default_binary() -> PathBuf {
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
     home.join(".cache/confman/kube/bin/etcd")
 }
 
-/// A client of the load.
+/// A benchmark client for etcd.
 #[derive(Debug)]
 pub struct EtcdClient {
     grpc: Grpc<Channel>,
@@ -122,7 +121,7 @@ pub struct EtcdClient {
 }
 
 impl EtcdClient {
-    /// Reads all keys with each call, as one range.
+    /// Makes each request read all keys as one range.
     #[must_use]
     pub fn with_range_reads(self) -> Self {
         Self {
@@ -170,7 +169,7 @@ impl Client for EtcdClient {
     }
 }
 
-/// `etcdserverpb.PutRequest`, the fields used.
+/// The used fields of `etcdserverpb.PutRequest`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -179,11 +178,11 @@ struct PutRequest {
     value: Bytes,
 }
 
-/// `etcdserverpb.PutResponse`; nothing in it is used.
+/// `etcdserverpb.PutResponse`; no field is used.
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutResponse {}
 
-/// `etcdserverpb.RangeRequest`, the fields used.
+/// The used fields of `etcdserverpb.RangeRequest`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -194,7 +193,7 @@ struct RangeRequest {
     serializable: bool,
 }
 
-/// `etcdserverpb.RangeResponse`, the fields used.
+/// The used fields of `etcdserverpb.RangeResponse`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeResponse {
     #[prost(message, repeated, tag = "2")]
@@ -203,7 +202,7 @@ struct RangeResponse {
     count: i64,
 }
 
-/// `mvccpb.KeyValue`, the fields used.
+/// The used fields of `mvccpb.KeyValue`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct KeyValue {
     #[prost(bytes = "bytes", tag = "5")]

@@ -1,4 +1,5 @@
-//! What more nodes, larger values, more keys and a longer past cost: writes, reads, memory, and how long a node takes to come back.
+//! Scaling benchmarks: how node count, value size, key count and history length affect throughput, memory and restart
+//! time.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -16,22 +17,23 @@ pub use crate::compat::load_growth::*;
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::processes::Process;
 
-/// Clients of each load. Fewer would wait for the disk, more for each other.
+/// Client count of each measurement. Fewer clients would wait for the disk, more for each other.
 const CLIENTS: u16 = 64;
-/// What everything else is compared with.
+/// The size from which each series varies one dimension.
 const BASELINE: Size = Size {
     nodes: 3,
     value_bytes: 256,
     keys: 1_000,
     versions: 0,
 };
-/// Longest wait until the nodes have tidied up what was written.
+/// Maximum wait for background compaction to finish.
 const SETTLE_TIMEOUT: Duration = Duration::from_mins(5);
-/// Versions of each key where there is a past.
+/// Minimum versions per key in the history measurements.
 const VERSIONS_PER_KEY: u64 = 10;
-/// Beyond so many keys, each has more versions.
+/// Beyond this many keys, a longer history adds versions per key instead.
 const MAX_KEYS_WITH_HISTORY: u64 = 100_000;
-/// Rounds in which a node with history alternates with a new one. A shared machine changes speed while it is filled.
+/// Rounds in which the node with history alternates with a fresh control node, because a shared machine's speed drifts
+/// during the fill.
 const CONTROLLED_ROUNDS: usize = 4;
 const TASKS: [Task; 2] = [
     Task::Each(Operation::Put, "put", &[CLIENTS]),
@@ -50,11 +52,11 @@ pub struct GrowthOptions {
     /// Numbers of keys.
     #[arg(long, value_delimiter = ',', default_value = "1000,10000,100000,1000000", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     keys: Vec<u64>,
-    /// Numbers of versions, each with its audit event, that one node has before 1,000 of the keys are written and read: ten or more of
-    /// each of at most 100,000 keys.
+    /// Numbers of versions, each with its audit event, to write to one node before 1,000 keys are measured. They are
+    /// spread over at most 100,000 keys, with ten or more each.
     #[arg(long, value_delimiter = ',', default_value = "10000,1000000,10000000", value_parser = clap::value_parser!(u64).range(10_000..=10_000_000))]
     versions: Vec<u64>,
-    /// Measured seconds of each load.
+    /// Duration of each measurement, in seconds.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=120))]
     seconds: u64,
 }
@@ -64,7 +66,7 @@ struct Size {
     nodes: u8,
     value_bytes: u32,
     keys: u64,
-    /// Written before.
+    /// Number of versions written before the measurement.
     versions: u64,
 }
 
@@ -85,40 +87,40 @@ impl Rates {
     }
 }
 
-/// One size, and what it cost.
+/// The results for one size.
 #[derive(Clone, Debug)]
 struct Point {
     size: Size,
     rates: Rates,
-    /// Of a new cluster in alternating rounds; only for sizes with history.
+    /// Rates of a fresh cluster, measured in alternating rounds; only for sizes with history.
     control: Option<Rates>,
     /// Resident memory of the largest node after the load.
     memory_kib: u64,
-    /// From the start of a node that was killed until it is ready.
+    /// Time from restarting a killed node until it is ready.
     restart: Duration,
 }
 
-/// Sizes of which one grows.
+/// The results for sizes that vary in one dimension.
 #[derive(Clone, Debug)]
 struct Series {
-    /// What grows, as a file name.
+    /// The dimension, as used in file names.
     name: &'static str,
     title: &'static str,
     label: fn(&Size) -> String,
     points: Vec<Point>,
 }
 
-/// What grows, as a file name and as a title, how a size is called, and the sizes.
+/// A series to measure: file name, title, label function and sizes.
 type SeriesSpec = (&'static str, &'static str, fn(&Size) -> String, Vec<Size>);
 
-/// Everything that was measured.
+/// The results of the scaling benchmarks.
 #[derive(Clone, Debug)]
 pub struct GrowthReport {
     series: Vec<Series>,
     seconds: u64,
 }
 
-/// Measures every size on nodes of its own, with their data below `folder`; `say` is told how far it is.
+/// Measures each size on a new cluster with data under `dir`; `progress` prints progress lines.
 pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> anyhow::Result<GrowthReport> {
     let nodes = growth.nodes.iter().map(|nodes| Size {
         nodes: *nodes,
@@ -134,7 +136,7 @@ pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> 
     });
     let versions = growth.versions.iter().map(|versions| Size {
         versions: *versions,
-        // Each node has all of it, and one is filled in half the time.
+        // Every node stores the whole history anyway, and a single node fills in half the time.
         nodes: 1,
         ..BASELINE
     });
@@ -225,7 +227,8 @@ fn target(cluster: &LocalNodes) -> Target<'_> {
     }
 }
 
-/// Waits until the nodes rest: a database goes on merging its files for a while, which a cluster that has its past for longer does not.
+/// Waits until the nodes are idle. The database compacts for a while after a bulk fill, unlike in a cluster whose
+/// history grew slowly.
 async fn wait_until_idle(processes: &[Process]) {
     let cpu_time = || processes.iter().map(Process::cpu_time).sum::<Duration>();
     let since = Instant::now();
@@ -241,7 +244,7 @@ async fn wait_until_idle(processes: &[Process]) {
 }
 
 impl GrowthReport {
-    /// A table for each thing that grows.
+    /// Renders one table per series.
     pub fn to_markdown(&self) -> String {
         let about = format!(
             "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n\
@@ -273,7 +276,7 @@ impl GrowthReport {
         about + &tables.collect::<String>()
     }
 
-    /// Writes the tables, the figures as JSON, and a chart for each thing that grows.
+    /// Writes the tables, the figures as JSON, and one chart per series.
     pub fn write(&self, dir: &Path) -> anyhow::Result<()> {
         let point = |point: &Point| {
             json!({

@@ -1,4 +1,4 @@
-//! The load generator's calls to Confman, and its HTTP/1.1 client.
+//! The benchmark's requests to Confman, and its HTTP/1.1 client.
 
 use super::Workload;
 use super::drive::Client;
@@ -6,29 +6,28 @@ pub use crate::compat::load_http::*;
 #[doc(hidden)]
 pub use crate::harness::http::{Connection, connect};
 
-/// What a client does to one key.
+/// A benchmark operation on one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
     /// A direct write.
     Put,
-    /// A read of what the node has applied.
+    /// A read of the node's local state.
     GetStale,
-    /// A read that a quorum vouches for.
+    /// A read that is confirmed by a quorum.
     GetLinearizable,
 }
 
-/// The calls of one client: who it is, and what it does to which keys.
+/// Generates one client's requests from its credentials and workload.
 #[derive(Clone, Debug)]
 pub struct RequestGenerator {
-    /// What it logs in with.
     pub api_key: String,
-    /// What a key's path begins with.
+    /// The URL path prefix of the keys.
     path: String,
     work: Workload,
 }
 
 impl RequestGenerator {
-    /// `work` on keys of `namespace`.
+    /// Creates the generator for `work` on the keys of `namespace`.
     pub fn new(api_key: &str, namespace: &str, work: Workload) -> Self {
         Self {
             api_key: api_key.to_owned(),
@@ -37,7 +36,7 @@ impl RequestGenerator {
         }
     }
 
-    /// Method, path with query, and body of call number `sequence`.
+    /// Returns the method, path with query, and body of request number `sequence`.
     pub fn request_parts(&self, sequence: u64) -> (&'static str, String, String) {
         let Self { path, work, .. } = self;
         let key = super::key(sequence, work.keys);
@@ -49,7 +48,7 @@ impl RequestGenerator {
     }
 }
 
-/// A Confman client of the load, with a connection of its own.
+/// A benchmark client with its own HTTP/1.1 connection.
 #[derive(Debug)]
 pub struct ConfmanClient {
     connection: Connection,
@@ -85,7 +84,7 @@ impl Client for ConfmanClient {
     }
 }
 
-/// Fails unless `status` says that the call has succeeded.
+/// Fails unless `status` is 2xx.
 pub fn ensure_success(status: u16, body: &[u8]) -> anyhow::Result<()> {
     let text = || String::from_utf8_lossy(body);
     anyhow::ensure!((200..300).contains(&status), "status {status}: {}", text());

@@ -1,4 +1,4 @@
-//! The calls of [`super::http`] over HTTP/2: clients share a few connections to each node, as those of etcd do.
+//! Sends the requests of [`super::http`] over HTTP/2: clients share a few connections per node, as the etcd clients do.
 
 use anyhow::Context as _;
 use bytes::Bytes;
@@ -12,31 +12,29 @@ use super::http::{RequestGenerator, ensure_success};
 pub use crate::compat::load_http2::*;
 use crate::harness::http::connect;
 
-/// One connection, which many clients share.
+/// An HTTP/2 connection that many clients share.
 #[derive(Clone, Debug)]
 pub struct SharedConnection {
     sender: SendRequest<Full<Bytes>>,
 }
 
 impl SharedConnection {
-    /// Connects to `host:port`, which must expect HTTP/2 from the first byte on.
+    /// Connects to `host:port`, which must accept HTTP/2 with prior knowledge.
     pub async fn open(address: &str) -> anyhow::Result<Self> {
         let stream = connect(address).await?;
         let (sender, connection) = handshake(TokioExecutor::new(), TokioIo::new(stream))
             .await
             .context("begin HTTP/2")?;
-        // It ends with its last client, whose calls tell what went wrong.
+        // The task ends with the last client; errors surface in the clients' requests.
         tokio::spawn(connection);
         Ok(Self { sender })
     }
 }
 
-/// A Confman client of the load.
+/// A benchmark client on a shared HTTP/2 connection.
 #[derive(Debug)]
 pub struct Http2Client {
-    /// What it shares.
     pub connection: SharedConnection,
-    /// What it does.
     pub calls: RequestGenerator,
 }
 

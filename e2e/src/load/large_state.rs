@@ -1,5 +1,5 @@
-//! A cluster with a large state under steady writes: how long a snapshot takes, and how long it is until a node that lost its
-//! volume has everything again and votes.
+//! Benchmarks a cluster with a large state under steady writes: how long a snapshot takes, and how long a node that
+//! lost its volume needs to catch up and vote again.
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,48 +16,44 @@ pub use crate::compat::load_large_state::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
-/// Bytes of each value that fills the state.
+/// Size of each value that fills the state.
 const VALUE_BYTES: usize = 256 << 10;
-/// Connections that fill it.
+/// Number of connections that fill the state.
 const WRITERS: usize = 8;
-/// Connections that write all the time, and the keys and bytes that they write.
+/// The background load: its number of connections, and its workload.
 const CLIENTS: usize = 64;
 const WORK: Workload = Workload {
     operation: Operation::Put,
     keys: 1_000,
     value_bytes: 256,
 };
-/// Writing is looked at so often, whether it has to go on.
+/// The background load runs in rounds of this length, and checks between them whether to stop.
 const ROUND_DURATION: Duration = Duration::from_secs(2);
-/// Snapshots that are taken.
 const SNAPSHOT_COUNT: usize = 5;
-/// The goals.
 const MAX_SNAPSHOT_TIME: Duration = Duration::from_secs(1);
 const MAX_JOIN_TIME: Duration = Duration::from_mins(2);
-/// A new member that takes longer than this never comes.
+/// How long to wait for the new member, or for one batch of the fill.
 const WAIT_TIMEOUT: Duration = Duration::from_mins(6);
 
-/// What was measured.
+/// The results of the large-state benchmark.
 #[derive(Clone, Debug)]
 pub struct LargeStateReport {
     state_bytes: u64,
     rate: u32,
     /// How long each snapshot took.
     snapshots: Vec<Duration>,
-    /// Writes meanwhile.
     writes_during_snapshots: Measurement,
-    /// From the start of an empty node until it votes and has everything.
+    /// Time from starting an empty node until it has caught up and votes.
     join_time: Duration,
-    /// Writes meanwhile.
     writes_during_join: Measurement,
-    /// Elections since the state was filled.
+    /// Number of elections since the state was filled.
     elections: u64,
 }
 
-/// Fills three nodes below `folder` with `bytes` bytes of state, and measures under `rate` writes a second.
+/// Fills three nodes under `dir` with `bytes` of state, and measures under `rate` writes per second.
 ///
 /// # Errors
-/// If a node fails, or the new member does not come.
+/// If a node fails, or the new member does not join in time.
 pub async fn measure(
     bytes: u64,
     rate: u32,
@@ -97,10 +93,10 @@ pub async fn measure(
 }
 
 impl LargeStateReport {
-    /// Fails when a goal was missed.
+    /// Checks the results against the goals.
     ///
     /// # Errors
-    /// Says which.
+    /// If a goal was missed; the error names it.
     pub fn check_goals(&self) -> anyhow::Result<()> {
         let slowest = self.snapshots.iter().max().context("no snapshot was taken")?;
         anyhow::ensure!(*slowest <= MAX_SNAPSHOT_TIME, "a snapshot took {slowest:.2?}");
@@ -151,7 +147,7 @@ impl fmt::Display for LargeStateReport {
     }
 }
 
-/// Writes values that cannot be compressed, each to a key of its own.
+/// A client that writes incompressible values, each to a new key.
 struct Filler {
     connection: Connection,
     api_key: String,
@@ -171,7 +167,7 @@ impl Client for Filler {
     }
 }
 
-/// Text that looks random, and is the same for the same number.
+/// Returns pseudo-random text that is determined by `seed`.
 fn random_text(seed: u64) -> String {
     let mut state = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     let letters = (0..VALUE_BYTES).map(|_| {
@@ -203,17 +199,17 @@ async fn fill(nodes: &LocalNodes, bytes: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Addresses that are written to, the API key, and writes a second.
+/// The node addresses, the API key, and writes per second.
 type BackgroundLoad<'a> = (&'a [String], String, u32);
 
-/// Does `work` while writes go on; what came of both.
+/// Runs `work` under the background load, and returns the results of both.
 async fn with_background_writes<T>(
     (addresses, api_key, rate): &BackgroundLoad<'_>,
     work: impl AsyncFnOnce() -> anyhow::Result<T>,
 ) -> anyhow::Result<(T, Measurement)> {
     let is_done = AtomicBool::new(false);
     let working = async {
-        // The writes are at their pace by then.
+        // Let the writes reach their steady rate first.
         tokio::time::sleep(ROUND_DURATION).await;
         let done = work().await;
         is_done.store(true, Ordering::Relaxed);
@@ -245,7 +241,7 @@ async fn with_background_writes<T>(
     Ok((done?, written?))
 }
 
-/// Takes snapshots of the leader, with writes in between.
+/// Takes snapshots on the leader, with writes in between, and returns their durations.
 async fn take_snapshots(nodes: &LocalNodes, leader: usize) -> anyhow::Result<Vec<Duration>> {
     let mut taken = Vec::new();
     for _ in 0..SNAPSHOT_COUNT {
@@ -264,7 +260,7 @@ async fn take_snapshots(nodes: &LocalNodes, leader: usize) -> anyhow::Result<Vec
     Ok(taken)
 }
 
-/// Empties the volume of `node`; how long it is until it votes again and lacks nothing.
+/// Wipes the volume of `node`, and returns the time until it has caught up and votes again.
 async fn replace_member(nodes: &mut LocalNodes, leader: usize, node: usize) -> anyhow::Result<Duration> {
     let before = status(nodes, node).await?.node_id;
     nodes.wipe_and_restart(node)?;
@@ -287,7 +283,7 @@ async fn replace_member(nodes: &mut LocalNodes, leader: usize, node: usize) -> a
     }
 }
 
-/// The node that leads, and one that does not.
+/// Returns the indices of the leader and of one follower.
 async fn find_leader_and_follower(nodes: &LocalNodes, cluster: &ClusterStatusView) -> anyhow::Result<(usize, usize)> {
     for node in 0..nodes.http.len() {
         if cluster.leader == Some(status(nodes, node).await?.node_id) {
@@ -297,7 +293,7 @@ async fn find_leader_and_follower(nodes: &LocalNodes, cluster: &ClusterStatusVie
     anyhow::bail!("nobody leads")
 }
 
-/// The smallest state of a member.
+/// The smallest state size among the members.
 fn state_bytes(cluster: &ClusterStatusView) -> u64 {
     let reports = cluster.members.iter().map(|member| member.report.as_ref());
     let bytes = reports.map(|report| report.map_or(0, |report| report.disk.state_bytes));

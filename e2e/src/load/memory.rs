@@ -1,4 +1,4 @@
-//! Peak memory under writers of the largest values, while a client goes on reading.
+//! Measures peak memory while many clients write maximum-size values and one client keeps reading.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ const PLAN: Plan = Plan {
     rate: None,
 };
 
-/// A memory cgroup for one process; removed when dropped. Making one needs root.
+/// A memory cgroup for one process; removed on drop. Creating one needs root.
 struct Cgroup(PathBuf);
 
 impl Cgroup {
@@ -43,10 +43,10 @@ impl Cgroup {
         Ok(cgroup)
     }
 
-    /// Writes a script to `folder` that runs `program` in it.
+    /// Writes a wrapper script to `dir` that runs `binary` in this cgroup, and returns its path.
     fn wrap(&self, binary: &Path, dir: &Path) -> anyhow::Result<PathBuf> {
         std::fs::create_dir_all(dir)?;
-        // Through links, so that no path needs quoting.
+        // Use symlinks, so that no path needs quoting.
         std::os::unix::fs::symlink(binary, dir.join("program"))?;
         std::os::unix::fs::symlink(&self.0, dir.join("cgroup"))?;
         let script = dir.join("limited");
@@ -61,7 +61,7 @@ impl Cgroup {
 
 impl Drop for Cgroup {
     fn drop(&mut self) {
-        // An empty cgroup that stays does no harm.
+        // A leftover empty cgroup is harmless.
         let _ = std::fs::remove_dir(&self.0);
     }
 }

@@ -1,4 +1,4 @@
-//! Where the load writes: a namespace whose schema judges every value, and one whose changes a person must approve.
+//! Sets up the benchmark namespaces: one whose values are validated by a schema, and one whose changes need approval.
 
 use anyhow::Context as _;
 use serde_json::json;
@@ -6,12 +6,12 @@ use serde_json::json;
 pub use crate::compat::load_namespaces::*;
 use crate::harness::http::{Connection, post};
 
-/// Where values are written directly; every one is judged by a schema.
+/// The namespace for direct writes; a schema validates every value.
 pub const DIRECT_NAMESPACE: &str = "/bench";
-/// Where a change goes live when somebody else has approved it.
+/// The namespace in which changes need one approval.
 pub const REVIEWED_NAMESPACE: &str = "/reviewed";
 
-/// Makes both namespaces in the name of an admin of `/`, unless they are there.
+/// Creates both namespaces unless they exist; `api_key` must belong to an admin of `/`.
 pub async fn create(address: &str, api_key: &str) -> anyhow::Result<()> {
     let schema = json!({ "additionalProperties": { "type": "string", "minLength": 1 } });
     let written = json!({ "inherit": true, "schema": { "inline": schema.to_string() } });
@@ -27,7 +27,7 @@ pub async fn create(address: &str, api_key: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Sends what [`post`] made and reads the answer, which must have `expected` as its status.
+/// Sends a request formatted by [`post`] and parses the JSON response, which must have the status `expected`.
 pub(super) async fn send_expecting<T: serde::de::DeserializeOwned>(
     connection: &mut Connection,
     request: &str,

@@ -1,4 +1,4 @@
-//! A namespace with many keys, listed page by page: what the last pages cost beside the first ones.
+//! Benchmarks pagination of a namespace with many keys: the cost of the last pages compared with the first.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -15,25 +15,24 @@ pub use crate::compat::load_pages::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
-/// Clients that fill the namespace.
+/// Number of clients that fill the namespace.
 const WRITERS: usize = 256;
-/// Longest time for filling it.
 const FILL_TIMEOUT: Duration = Duration::from_mins(10);
-/// How often all pages are walked, once more at the beginning without being measured.
+/// Number of measured passes over all pages, after one warm-up pass.
 const WALKS: usize = 5;
-/// Pages at either end of a walk that are compared.
+/// Number of pages compared at each end of a pass.
 const PAGES_PER_END: usize = 10;
 
-/// What came of it.
+/// The results of the pagination benchmark.
 #[derive(Clone, Debug)]
 pub struct PaginationReport {
-    /// Keys of the namespace.
+    /// Number of keys in the namespace.
     pub keys: u64,
-    /// Pages of one walk.
+    /// Number of pages in one pass.
     pub pages: usize,
-    /// Median time for one of the first pages of a walk.
+    /// Median latency of the first pages.
     pub first: Duration,
-    /// Median time for one of the last pages.
+    /// Median latency of the last pages.
     pub last: Duration,
 }
 
@@ -54,14 +53,14 @@ impl fmt::Display for PaginationReport {
     }
 }
 
-/// The part of a page that a walk looks at.
+/// The fields of a listing page that the benchmark needs.
 #[derive(Debug, Deserialize)]
 struct Page {
     items: Vec<IgnoredAny>,
     pagination: Pagination,
 }
 
-/// Starts a node, fills the namespace `/` with `keys` keys, and walks its pages of `limit` items.
+/// Starts a node, fills the namespace `/` with `keys` keys, and lists them in pages of `limit` items.
 pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Result<PaginationReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?;
@@ -110,7 +109,7 @@ async fn fill(address: &str, api_key: &str, keys: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The time of each page, in order; all together must hold `keys` keys.
+/// Fetches all pages and returns the latency of each; fails unless they hold `keys` keys in total.
 async fn walk(connection: &mut Connection, api_key: &str, keys: u64, limit: usize) -> anyhow::Result<Vec<Duration>> {
     let (mut times, mut items) = (Vec::new(), 0);
     let mut query = format!("?limit={limit}");

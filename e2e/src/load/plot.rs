@@ -1,4 +1,4 @@
-//! Small line charts as SVG: a few points side by side, and a logarithmic scale upwards.
+//! Small SVG line charts, with evenly spaced labels on the x axis and a logarithmic y axis.
 
 use std::fmt::Write as _;
 
@@ -8,13 +8,13 @@ const MARGIN_LEFT: f64 = 64.0;
 const MARGIN_RIGHT: f64 = 110.0;
 const MARGIN_TOP: f64 = 34.0;
 const MARGIN_BOTTOM: f64 = 40.0;
-/// Told apart also by those who see no difference between red and green.
+/// Distinguishable with red-green colour blindness.
 const COLOURS: [&str; 3] = ["#0072b2", "#d55e00", "#009e73"];
 
-/// One line of a chart: its name, and a value above zero for each place on the axis.
+/// One line of a chart: its name, and a positive value for each x axis label.
 pub type Line = (&'static str, Vec<f64>);
 
-/// A chart with `title` over the places `axis`.
+/// Renders a chart with the x axis labels `axis`.
 pub fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
     let values = || lines.iter().flat_map(|(_, values)| values).copied();
     let lowest = values().fold(f64::INFINITY, f64::min).max(1e-9).log10().floor();
@@ -69,7 +69,7 @@ pub fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
     svg + "</svg>\n"
 }
 
-/// A place on the axis; there are few.
+/// Converts a small axis index.
 fn index_to_f64(index: usize) -> f64 {
     u32::try_from(index).map_or(f64::MAX, f64::from)
 }

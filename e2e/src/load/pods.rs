@@ -1,4 +1,5 @@
-//! Many pods of one `ServiceAccount`, each with its own address and token: all start at once, and all wait for a change.
+//! Simulates many pods of one `ServiceAccount`, each with its own address and token, that start at once or long-poll
+//! for a change.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -18,7 +19,8 @@ use crate::harness::nodes::{LocalNodes, Options};
 const KEYS: u64 = 300;
 const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// A cluster with the application, the path of its view, and a token for each pod.
+/// Starts a cluster with the application's values; returns it, the URL path of the effective view, and one token per
+/// pod.
 async fn prepare(dir: &Path, nodes: usize, pods: usize) -> anyhow::Result<(LocalNodes, String, Vec<String>)> {
     let nodes = LocalNodes::start(&Options::new(dir, nodes)?).await?;
     let account = ServiceAccount::trusted_by(&nodes).await?;
@@ -33,7 +35,7 @@ async fn connect(pod: usize, address: &str) -> anyhow::Result<Connection> {
     Connection::open_from(source.into(), address).await
 }
 
-/// Waits for every pod, and says how long after `began` the last was served and how many failed.
+/// Waits for all pods, and summarises how long after `started` the last one was served and how many failed.
 async fn summarise_pods(
     pods: JoinSet<anyhow::Result<(Instant, Connection)>>,
     started: Instant,
@@ -64,7 +66,8 @@ fn peak_mib(nodes: &LocalNodes) -> u64 {
         >> 10
 }
 
-/// `count` pods read their view from `nodes` nodes at once, without retrying, and keep their connections.
+/// Has `count` pods read their view from `nodes` nodes at once, without retries, and keep their connections open.
+/// Returns a table row.
 pub async fn measure_startup(dir: &Path, nodes: usize, count: usize) -> anyhow::Result<String> {
     let (cluster, view, tokens) = prepare(dir, nodes, count).await?;
     let term = async || {
@@ -92,7 +95,7 @@ pub async fn measure_startup(dir: &Path, nodes: usize, count: usize) -> anyhow::
     ))
 }
 
-/// `count` pods long-poll their view on one node, and a value changes.
+/// Has `count` pods long-poll their view on one node, and changes a value. Returns a table row.
 pub async fn measure_long_polls(dir: &Path, count: usize) -> anyhow::Result<String> {
     const SEQUENCE: u64 = 987_654_321;
     let (cluster, view, tokens) = prepare(dir, 1, count).await?;
@@ -113,7 +116,7 @@ pub async fn measure_long_polls(dir: &Path, count: usize) -> anyhow::Result<Stri
             Ok((Instant::now(), connection))
         });
     }
-    // A poll that is still on its way is answered at once, which only counts against the node.
+    // A poll that has not arrived yet returns immediately once it does, which can only make the node look slower.
     let mut writer = application::open_writer(&cluster, "/shop/team/app", KEYS).await?;
     let idle = cluster.processes()[0].memory().now_kib >> 10;
     let started = Instant::now();

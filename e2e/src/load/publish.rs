@@ -1,4 +1,4 @@
-//! The governed path: a person asks for a change, another one approves what it says, and with that it is live.
+//! Benchmarks the reviewed write path: one user submits a change and another approves it, which publishes it.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -7,19 +7,17 @@ use super::drive::Client;
 use super::namespaces::{REVIEWED_NAMESPACE, send_expecting};
 use crate::harness::http::{Connection, post};
 
-/// Two people who work on one key, which is theirs alone: nobody else's change supersedes theirs.
+/// An author and a reviewer who work on a key of their own, so that no other change supersedes theirs.
 #[derive(Debug)]
 pub struct PublishClient {
     connection: Connection,
-    /// Header line of who asks.
     author_header: String,
-    /// Header line of who approves.
     reviewer_header: String,
     key: String,
     value_bytes: usize,
 }
 
-/// What is needed of a publish request.
+/// The fields of a publish request response that the benchmark needs.
 #[derive(Debug, Deserialize)]
 pub(super) struct PublishResponse {
     pub(super) id: String,
@@ -28,7 +26,7 @@ pub(super) struct PublishResponse {
 }
 
 impl PublishClient {
-    /// Connects to the public port of a node, with the tokens of both. `number` tells the clients apart.
+    /// Connects to a node's public port with the tokens of both users. `number` selects this client's key.
     pub async fn open(
         address: &str,
         [author, reviewer]: &[String; 2],

@@ -1,4 +1,4 @@
-//! What a load run found: as a table for people, which is Markdown, and as JSON for programs.
+//! Benchmark results, rendered as a Markdown table or as JSON.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,40 +9,38 @@ use serde_json::{Value, json};
 
 use super::drive::Measurement;
 
-/// Our nodes, each client with a connection of its own.
+/// Label for Confman with one connection per client.
 pub const CONFMAN: &str = "confman";
-/// Our nodes, with connections that clients share.
+/// Label for Confman with shared HTTP/2 connections.
 pub const CONFMAN_HTTP2: &str = "confman, HTTP/2";
-/// The store that they are compared with.
+/// Label for etcd.
 pub const ETCD: &str = "etcd";
-/// What reads cost at least.
+/// Label for the bare HTTP server, the baseline for reads.
 pub const BARE: &str = "bare axum";
 
-/// One line of the table.
+/// One row of the results table.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// [`CONFMAN`], [`CONFMAN_HTTP2`], [`ETCD`], [`BARE`].
+    /// One of [`CONFMAN`], [`CONFMAN_HTTP2`], [`ETCD`] and [`BARE`].
     pub system: &'static str,
-    /// What was done.
     pub operation: &'static str,
-    /// How many clients at once.
+    /// Number of concurrent clients.
     pub clients: usize,
-    /// What came of it.
     pub measured: Measurement,
 }
 
 /// Resident memory of one system's processes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
-    /// As in [`Row`].
+    /// The system's label, as in [`Row`].
     pub system: &'static str,
-    /// The largest process after its start, KiB.
+    /// Size of the largest process just after its start.
     pub idle_kib: u64,
-    /// The largest process at any moment of the load, KiB.
+    /// Peak size of the largest process under load.
     pub loaded_kib: u64,
 }
 
-/// Everything that a run found.
+/// All results of a benchmark run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     rows: Vec<Row>,
@@ -50,7 +48,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Adds `row`, together with an earlier round of the same load.
+    /// Adds `row`, merging it with an earlier round of the same measurement.
     pub fn add(&mut self, row: Row) -> anyhow::Result<()> {
         let same = |existing: &&mut Row| {
             existing.system == row.system && existing.operation == row.operation && existing.clients == row.clients
@@ -62,23 +60,23 @@ impl Report {
         Ok(())
     }
 
-    /// Keeps the most that a system took in any round.
+    /// Records a system's memory use, keeping the maximum over all rounds.
     pub fn record_memory(&mut self, memory: Memory) {
         let existing = self.memory.entry(memory.system).or_insert(memory);
         existing.idle_kib = existing.idle_kib.max(memory.idle_kib);
         existing.loaded_kib = existing.loaded_kib.max(memory.loaded_kib);
     }
 
-    /// Operations a second of our nodes in the first load of `operation`.
+    /// Confman's throughput in the first measurement of `operation`.
     pub fn per_second(&self, operation: &str) -> Option<f64> {
         let mut rows = self.rows.iter().filter(|row| row.system == CONFMAN);
         rows.find(|row| row.operation == operation)
             .map(|row| row.measured.per_second())
     }
 
-    /// Operations a second of `row` for each one of `system` in the same load.
+    /// The throughput of a Confman `row` divided by that of `system` under the same load.
     fn ratio_to(&self, row: &Row, system: &str) -> Option<f64> {
-        // The bare server does not know how fresh a read must be.
+        // The bare server has no consistency levels, so its row matches every kind of read.
         let same = |other: &&Row| {
             let same_operation = other.operation == row.operation || row.operation.starts_with("get") && system == BARE;
             other.system == system && other.clients == row.clients && same_operation
@@ -88,7 +86,7 @@ impl Report {
         Some(row.measured.per_second() / other.measured.per_second())
     }
 
-    /// In the order in which operations were first seen; systems with the same load stand beside each other.
+    /// The rows in the order in which their operations first ran, with the systems under the same load adjacent.
     fn sorted(&self) -> Vec<&Row> {
         let first_seen = |row: &Row| self.rows.iter().position(|other| other.operation == row.operation);
         let mut sorted: Vec<_> = self.rows.iter().collect();
@@ -96,7 +94,6 @@ impl Report {
         sorted
     }
 
-    /// The report for people.
     pub fn to_markdown(&self) -> String {
         let ratio = |ratio: Option<f64>, unit| ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}{unit}"));
         let cells = |row: &Row| {
@@ -156,7 +153,6 @@ impl Report {
         text
     }
 
-    /// The report for programs.
     pub fn to_json(&self) -> Value {
         let row = |row: &Row| {
             json!({
@@ -178,7 +174,7 @@ impl Report {
     }
 }
 
-/// Writes a report as `folder/name.md` and `folder/name.json`.
+/// Writes a report as `dir/name.md` and `dir/name.json`.
 pub fn write(dir: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Result<()> {
     std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
     let json = serde_json::to_string_pretty(json).context("write JSON")? + "\n";
@@ -189,7 +185,7 @@ pub fn write(dir: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Re
     Ok(())
 }
 
-/// A Markdown table whose columns also stand in line in a terminal.
+/// Renders a Markdown table, padded so that its columns also align in a terminal.
 pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));
@@ -208,7 +204,7 @@ pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
 }
 
 fn latency_ms(measured: &Measurement, quantile: f64) -> f64 {
-    // Latencies end at 60 s, so the microseconds are exact in a double.
+    // Latencies are capped at 60 s, so the microseconds are exact in an `f64`.
     #[expect(clippy::cast_precision_loss, reason = "at most 6 * 10^7")]
     let micros = measured.latency_us.value_at_quantile(quantile) as f64;
     micros / 1_000.0

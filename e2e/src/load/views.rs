@@ -1,4 +1,5 @@
-//! What a starting pod reads, its whole effective view, compared with one key, a bare HTTP handler and etcd's range read.
+//! Benchmarks reads of a whole effective view, as a starting pod makes them, against a single-key read, a bare HTTP
+//! server and etcd's range read.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -46,7 +47,7 @@ async fn response_size(address: &str, request: &str) -> anyhow::Result<usize> {
     Ok(Connection::open(address).await?.send(request.as_bytes()).await?.1.len())
 }
 
-/// Measures one node and one etcd below `folder`, in alternating rounds, and returns a Markdown table.
+/// Measures one node and one etcd under `dir`, in alternating rounds, and returns a Markdown table.
 pub async fn measure(dir: &Path) -> anyhow::Result<String> {
     let nodes = LocalNodes::start(&Options::new(dir, 1)?).await?;
     let token = ServiceAccount::trusted_by(&nodes).await?.token(0)?;
@@ -65,7 +66,7 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
         &token,
         "accept: text/plain",
     );
-    // Name, server, requests, and the row that it is compared with.
+    // Name, server, requests, and the index of the row to compare with.
     let rows: [(&str, &str, Arc<[String]>, usize); 7] = [
         ("One key", node, [one_key].into(), 0),
         ("View as dotenv", node, [view(&app, ACCEPT_DOTENV)].into(), 0),

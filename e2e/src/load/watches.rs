@@ -1,4 +1,4 @@
-//! Idle watches: connections that wait for a change, the memory they take in a node, and how fast a change reaches all.
+//! Benchmarks idle watches: the memory that they take in a node, and how fast a change reaches all of them.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,9 +17,8 @@ use super::http::{ConfmanClient, Operation, RequestGenerator};
 pub use crate::compat::load_watches::*;
 use crate::harness::nodes::{LocalNodes, Options};
 
-/// Watches that are opened at the same time.
 const MAX_CONCURRENT_OPENS: usize = 64;
-/// Longest wait for all watches to be open, or for a write to have reached all.
+/// How long to wait for all watches to open, or for a write to reach all of them.
 const WATCH_TIMEOUT: Duration = Duration::from_mins(2);
 const WRITES: Workload = Workload {
     operation: Operation::Put,
@@ -27,14 +26,14 @@ const WRITES: Workload = Workload {
     value_bytes: 256,
 };
 
-/// What came of it.
+/// The results of the watch benchmark.
 #[derive(Clone, Debug)]
 pub struct WatchReport {
-    /// Watches.
+    /// Number of watches.
     pub count: usize,
-    /// Resident memory of the node before and after, in KiB.
+    /// Resident memory of the node before and after opening the watches.
     pub memory_kib: (u64, u64),
-    /// For each write the time from sending it until the last watch had heard of it.
+    /// For each write, the time from sending it until the last watch received it.
     pub reached_all: Vec<Duration>,
 }
 
@@ -60,12 +59,12 @@ impl fmt::Display for WatchReport {
     }
 }
 
-/// Starts a node, opens `count` watches of everything, and writes `writes` times.
+/// Starts a node, opens `count` watches on all keys, and makes `writes` writes.
 pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::Result<WatchReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?.clone();
     let mut client = ConfmanClient::open(&address, RequestGenerator::new(&nodes.api_key, "/", WRITES)).await?;
-    // What the first write of a node allocates is not the watches'.
+    // Warm up, so that the allocations of the first writes are not attributed to the watches.
     for sequence in 0..100 {
         client.call(sequence).await.context("warm up")?;
     }
@@ -100,7 +99,7 @@ pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::
     })
 }
 
-/// Waits until every watch has heard something; when the last one did.
+/// Waits for one event from each watch, and returns the time of the last.
 async fn wait_for_all_watches(
     events: &mut mpsc::UnboundedReceiver<Instant>,
     watches: &mut JoinSet<anyhow::Result<()>>,
@@ -130,7 +129,7 @@ async fn wait_for_all_watches(
     Ok(last)
 }
 
-/// One watch: says when it is open, and when it hears of a change.
+/// Runs one watch, and sends a timestamp when it is ready and for each change.
 async fn watch(
     address: String,
     api_key: String,
@@ -155,7 +154,7 @@ async fn watch(
             match line.as_slice() {
                 b"event: ready" | b"event: values" => {
                     opening.take();
-                    // Whoever listened has gone: the measurement is over.
+                    // A closed channel means that the measurement is over.
                     let _ = events.send(Instant::now());
                 }
                 line if line.starts_with(b"HTTP/1.1 ") => {

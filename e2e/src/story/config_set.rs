@@ -14,7 +14,7 @@ pub(super) fn publish(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         return Ok("skipped: release 0.1.0 has no ConfigSet".to_owned());
     }
     let (console, kubectl) = (demo.console, &demo.kubectl);
-    // One from an earlier run may have drifted, and applying it unchanged would request nothing.
+    // A `ConfigSet` from an earlier run may have drifted, and applying it unchanged would create no request.
     kubectl.run_silently(&["delete", KIND, NAME, "--ignore-not-found"])?;
     kubectl.run(console, Some(REQUESTER), &["apply", "-f", MANIFEST])?;
     let request = demo.wait_for(KIND, NAME, |set| {

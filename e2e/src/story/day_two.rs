@@ -1,4 +1,4 @@
-//! What comes after the first day: new settings, more nodes and fewer, while a pod reads through the Service.
+//! Day-2 operations: changes settings and scales the cluster up and down, while a pod reads through the Service.
 
 use anyhow::Context as _;
 use serde_json::Value;
@@ -7,10 +7,10 @@ use super::reading::reader_stats;
 use super::{CLUSTER, DemoContext, NAMESPACE};
 use crate::harness::kubectl::text_at;
 
-/// Changes settings, then the number of nodes to five and back, while every read is answered.
+/// Changes settings, then scales to five nodes and back to three, and checks that every read succeeds.
 ///
 /// # Errors
-/// When a change is not carried out, a pod was replaced in vain or not at all, or a read was not answered.
+/// If a change is not applied, a pod is replaced needlessly or not at all, or a read fails.
 pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let old = pod_uids(demo, 3)?;
@@ -34,12 +34,12 @@ pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String
     );
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!(
-        "every pod replaced, five nodes, three again; meanwhile all {reads} reads were answered, {replaced} of them while pods \
+        "replaced every pod, scaled to five nodes and back to three; all {reads} reads succeeded, {replaced} of them while pods \
          were replaced"
     ))
 }
 
-/// Waits until the cluster is ready as it should be, with `count` members.
+/// Waits until the cluster is ready, and checks that it has `count` members.
 pub(super) fn await_members(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<()> {
     let found = demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     let members = found.pointer("/status/members").and_then(Value::as_array);

@@ -1,4 +1,4 @@
-//! The leader's pod goes away while a pod reads.
+//! Demo step: deletes the leader's pod while the reader pod keeps reading.
 
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ use super::{CLUSTER, DemoContext, NAMESPACE};
 use crate::harness::console::{PollResult, format_duration};
 use crate::harness::kubectl::{check_condition, text_at};
 
-/// Deletes the leader's pod; every read is answered, another node leads, the pod comes back.
+/// Deletes the leader's pod, and checks that every read succeeds, another node takes over, and the pod returns.
 pub(super) fn delete_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let old = demo.leader.clone();
@@ -27,13 +27,13 @@ pub(super) fn delete_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     demo.leader = new_leader;
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!(
-        "{} leads (seen after {}); meanwhile all {reads} reads were answered",
+        "{} is the new leader (seen after {}); all {reads} reads succeeded",
         demo.leader,
         format_duration(elected)
     ))
 }
 
-/// Found when a new pod of the same name is ready.
+/// Returns `Found` once a new pod of the same name is ready.
 fn check_replaced(pod: &Value, old_uid: &str) -> PollResult<()> {
     if text_at(pod, "/metadata/uid") == old_uid {
         return PollResult::NotYet("the old pod is ending".to_owned());

@@ -1,16 +1,16 @@
-//! Rules are loosened by two: one admin asks, another one agrees.
+//! Loosening governance takes two admins: one requests it and the other approves.
 
 use super::{CONFIG_NAMESPACE, DemoContext};
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::check_condition;
 
-/// An admin of `/` beside whoever installs.
+/// A root admin other than the installing user.
 pub(super) const OTHER_ADMIN: &str = "platform";
 
-/// The admin gives a role to somebody new, and it holds once the other admin of the samples agrees.
+/// Grants a role to a new user, and checks that it applies only after the samples' other admin approves.
 ///
 /// # Errors
-/// When it does not wait for them, or they cannot agree.
+/// If the change does not wait for approval, or cannot be approved.
 pub fn loosen_governance(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let newcomer = r#"[{"op": "add", "path": "/spec/roles/editor/-", "value": "user:erin"}]"#;
     let patch = [
@@ -24,11 +24,11 @@ pub fn loosen_governance(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     demo.run_as_admin(&patch)?;
     demo.await_condition("confignamespace", CONFIG_NAMESPACE, "GovernancePending")?;
     approve_namespace(demo, CONFIG_NAMESPACE)?;
-    Ok(format!("{OTHER_ADMIN} has agreed to one more editor"))
+    Ok(format!("{OTHER_ADMIN} approved the new editor"))
 }
 
-/// Waits until a new `ConfigNamespace` is ready. The other admin approves its roles if the cluster asks for that, which depends
-/// on the version that the cluster was created with.
+/// Waits until a new `ConfigNamespace` is ready. The other admin approves its roles if the cluster requires that, which
+/// depends on the version that the cluster was created with.
 pub(super) fn await_new_namespace(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<()> {
     let is_pending = demo.wait_for("confignamespace", name, |object| {
         Ok(match check_condition(object, "GovernancePending") {

@@ -1,4 +1,4 @@
-//! Images, operator, and a cluster with its namespaces.
+//! The demo's setup steps: images, the operator, and a cluster with its config namespaces.
 
 use std::process::Command;
 
@@ -17,7 +17,8 @@ use crate::harness::processes::workspace_binary;
 /// Every `ConfigNamespace` of the samples.
 const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];
 
-/// Makes and loads the images; where others were pushed, remembers what they are called, and who installs.
+/// Builds and loads the images. With `CLUSTER=current`, records the pushed images' references and the installing user
+/// instead.
 pub(super) fn load_images(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     match demo.kubernetes.origin {
         Origin::Local | Origin::Kind => {
@@ -46,13 +47,13 @@ pub(super) fn load_images(demo: &mut DemoContext<'_>) -> anyhow::Result<String> 
     Ok(format!("{} images", IMAGES.len()))
 }
 
-/// The image of the nodes, once it is loaded.
+/// The reference of the node image; `load_images` must have run.
 pub(super) fn node_image(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let (repository, tag) = image_repository_and_tag(&demo.replacements, "localhost/confman-node")?;
     Ok(format!("{repository}:{tag}"))
 }
 
-/// Installs everything that comes once for each Kubernetes, and asks whether it works.
+/// Installs or upgrades both charts, and runs `helm test`.
 pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let (console, helm) = (demo.console, Helm::for_kubectl(&demo.kubectl));
     demo.kubectl
@@ -83,17 +84,17 @@ pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<Str
     ];
     helm.run_hiding_output(console, &confman)?;
     helm.run_hiding_output(console, &["test", "confman", "-n", SYSTEM_NAMESPACE])?;
-    Ok("the chart's own test says that admission and operator work".to_owned())
+    Ok("helm test passed: admission and the operator work".to_owned())
 }
 
-/// Repository and tag of the image that is used for the one named `name`.
+/// Returns the repository and tag of the image that replaces the one named `name`.
 fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> anyhow::Result<(&'a str, &'a str)> {
     let used = replacements.iter().find(|(reference, _)| reference.starts_with(name));
     let (_, used) = used.with_context(|| format!("no image was made for {name}"))?;
     used.rsplit_once(':').with_context(|| format!("{used} has no tag"))
 }
 
-/// Makes the reader's API key, applies the samples, and waits until the cluster serves and has every namespace.
+/// Creates the reader's API key, applies the samples, and waits until the cluster and all its namespaces are ready.
 pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let namespace = ["apply", "-f", "manifests/samples/namespace.yaml"];
     demo.kubectl.run_hiding_output(demo.console, &namespace)?;
@@ -104,7 +105,7 @@ pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     }
     let samples = demo.prepare_manifest(SAMPLES)?;
     let (console, kubectl) = (demo.console, &demo.kubectl);
-    // The Service of admission may answer a moment later than its pods do.
+    // The admission Service may become reachable slightly later than its pods.
     console.wait_for("admission", STEP_TIMEOUT, || {
         let applied = kubectl.run_hiding_output(console, &["apply", "-f", &samples]);
         match applied {
@@ -120,10 +121,10 @@ pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     if demo.released.is_none() {
         demo.run_as_admin(&["confman", "doctor"])?;
     }
-    Ok(format!("three nodes are ready, {} leads", demo.leader))
+    Ok(format!("three nodes are ready, {} is the leader", demo.leader))
 }
 
-/// Waits until the cluster serves and has every namespace of the samples.
+/// Waits until the cluster and all config namespaces of the samples are ready.
 pub(super) fn await_ready(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     for name in CONFIG_NAMESPACES {
@@ -132,7 +133,8 @@ pub(super) fn await_ready(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The nodes get the digest of a new API key, the pod that reads gets the key; nobody else sees it.
+/// Generates an API key, and stores its digest in the nodes' Secret and the key in the reader's. The key is never
+/// printed.
 fn create_api_key(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     if demo.kubectl.get(NAMESPACE, "secret", READER_KEY_SECRET)?.is_some() {
         return Ok(());
@@ -144,7 +146,7 @@ fn create_api_key(demo: &DemoContext<'_>) -> anyhow::Result<()> {
         .context("run confman-node")?;
     let printed = String::from_utf8(output.stdout).context("read what confman-node printed")?;
     let dir = tempfile::tempdir().context("make room for the key")?;
-    // Not as an argument, which everybody on this machine can read.
+    // Pass the key in a file: command-line arguments are visible to every user of this machine.
     for (secret, entry, prefix) in [
         ("demo-api-keys", "reader", "file:"),
         (READER_KEY_SECRET, "api-key", "key:"),
@@ -160,7 +162,7 @@ fn create_api_key(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The key by which the nodes know the pod that reads.
+/// Reads the reader pod's API key from its Secret.
 pub(super) fn reader_api_key(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let secret = demo.kubectl.get(NAMESPACE, "secret", READER_KEY_SECRET)?;
     let secret = secret.context("the reader has no API key")?;
@@ -168,7 +170,7 @@ pub(super) fn reader_api_key(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     String::from_utf8(bytes).context("an API key is text")
 }
 
-/// Waits until the operator sees a pod lead that is not `gone`.
+/// Waits until the cluster's status names a leader other than `previous`, and returns that pod's name.
 pub(super) fn await_leader(demo: &DemoContext<'_>, previous: Option<&str>) -> anyhow::Result<String> {
     demo.wait_for("confmancluster", CLUSTER, |cluster| {
         Ok(match text_at(cluster, "/status/leader") {

@@ -1,4 +1,5 @@
-//! What happens to a cluster in years: a machine dies, a volume is lost, versions change, everything is lost and restored.
+//! The lifecycle scenario: an upgrade, a leader crash, node drains, a lost volume, a backup, and a restore after total
+//! loss.
 
 use std::time::Duration;
 
@@ -13,50 +14,50 @@ use super::{CLUSTER, DemoContext, NAMESPACE, QUALIFIED_KEY, SAMPLES, STEP_TIMEOU
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::{check_condition, condition, text_at};
 
-/// Longest time in which a reader may have to try again, because the node that it asks has just died.
+/// The longest acceptable gap between successful reads after the leader is killed.
 const MAX_READ_GAP: Duration = Duration::from_secs(5);
-/// Where backups go, and the claim that every node mounts there.
+/// Where every node mounts the claim for backups.
 const BACKUP_DIR: &str = "/backups";
 
 const CLUSTER_STATUS: &str = "kubectl describe confmancluster demo";
 const PODS: &str = "kubectl get pods,persistentvolumeclaims -o wide";
 const RESTORE_LOGS: &str = "kubectl logs demo-0 --all-containers --tail=50";
 
-/// The scenes, in order, after [`run_demo_on_release`](super::play_released).
+/// The lifecycle steps, in order; they run after [`run_demo_on_release`](super::run_demo_on_release).
 pub const LIFECYCLE_STEPS: &[Step] = &[
     Step {
-        title: "Operator and nodes are upgraded to this build; every read is answered",
-        why: "One node at a time, the leader last, and each only while all others are well.",
+        title: "Operator and nodes are upgraded to this build; every read succeeds",
+        why: "Nodes restart one at a time, the leader last, and only while all others are healthy.",
         run: upgrade,
         diagnostics: &[CLUSTER_STATUS, PODS],
     },
     Step {
-        title: "The leader dies without a word",
-        why: "Nothing that was acknowledged is lost: a majority had it on disk.",
+        title: "The leader is killed without a graceful shutdown",
+        why: "No acknowledged write is lost, because a quorum has it on disk.",
         run: kill_leader,
         diagnostics: &[CLUSTER_STATUS, PODS],
     },
     Step {
-        title: "Two machines are drained at once",
-        why: "Only one pod may go: the other is needed for a majority until the first is back.",
+        title: "Two Kubernetes nodes are drained at once",
+        why: "Only one pod may be evicted: the second is needed for a quorum until the first is back.",
         run: drain,
         diagnostics: &["kubectl get poddisruptionbudgets", PODS],
     },
     Step {
         title: "A volume is lost",
-        why: "Its node comes back empty, as a new member: an old log never votes again.",
+        why: "The node rejoins empty, as a new member; its old identity never votes again.",
         run: lose_volume,
         diagnostics: &[CLUSTER_STATUS, PODS],
     },
     Step {
         title: "A backup is taken",
-        why: "By the leader, on a schedule, complete or not at all.",
+        why: "The leader takes backups on a schedule; each one is either complete or absent.",
         run: back_up,
         diagnostics: &[CLUSTER_STATUS, PODS],
     },
     Step {
         title: "The cluster is deleted with all its volumes, and restored as a new one",
-        why: "Values, versions and the audit trail are there again, and the chain still verifies.",
+        why: "Values, versions and the audit trail are restored, and the hash chain still verifies.",
         run: restore,
         diagnostics: &[CLUSTER_STATUS, PODS, RESTORE_LOGS],
     },
@@ -75,7 +76,7 @@ fn kill_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         after.longest_gap_ms
     );
     Ok(format!(
-        "{next} leads; of {} reads {} had to be tried again, and none waited longer than {} ms",
+        "{next} is the new leader; of {} reads {} had to be retried, and none waited longer than {} ms",
         after.reads - before.reads,
         after.failures - before.failures,
         after.longest_gap_ms
@@ -87,7 +88,7 @@ fn drain(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let (console, kubectl) = (demo.console, &demo.kubectl);
     let pod = kubectl.get(NAMESPACE, "pod", "demo-0")?.context("it is there")?;
     let kubernetes_node = text_at(&pod, "/spec/nodeName");
-    // There is one machine here, so each drain takes one of its pods.
+    // There is only one Kubernetes node, so each drain selects one of its pods.
     let [first, second] =
         [0, 1].map(|ordinal| format!("--pod-selector=statefulset.kubernetes.io/pod-name={CLUSTER}-{ordinal}"));
     let drain = ["drain", kubernetes_node, "--delete-emptydir-data"];
@@ -100,7 +101,7 @@ fn drain(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     await_members(demo, 3)?;
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!(
-        "the second pod stayed; meanwhile all {reads} reads were answered"
+        "the second pod was not evicted, and all {reads} reads succeeded"
     ))
 }
 
@@ -122,7 +123,7 @@ fn lose_volume(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         })
     })?;
     await_members(demo, 3)?;
-    Ok(format!("{follower} is a new member and has everything again"))
+    Ok(format!("{follower} rejoined as a new member and caught up"))
 }
 
 /// Upgrades the charts to this build, and waits until a new operator leads.
@@ -150,11 +151,11 @@ fn upgrade_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
     await_members(demo, 3)
 }
 
-/// The new operator finishes a rollout that the release began, and does not restart the canary again.
+/// Checks that the new operator finishes a rollout that the release started, without restarting the canary again.
 fn upgrade_operator_during_rollout(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
     let canary_generation = ["get", "deployment", CANARY, "-o", "jsonpath={.metadata.generation}"];
     let request = rollout::start_good_rollout(demo)?;
-    // A paused workload holds the rollout for as long as the upgrade takes.
+    // A paused workload stalls the rollout for as long as the upgrade takes.
     demo.run_as_admin(&["rollout", "pause", "deployment", CHECKOUT])?;
     let before = demo.run_as_admin(&canary_generation)?;
     upgrade_operator(demo)?;
@@ -201,9 +202,7 @@ fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         "a pod was not replaced"
     );
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
-    Ok(format!(
-        "every node runs {next}; meanwhile all {reads} reads were answered"
-    ))
+    Ok(format!("every node runs {next}; all {reads} reads succeeded"))
 }
 
 fn back_up(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
@@ -232,10 +231,10 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         "app.kubernetes.io/name=confman",
     ];
     demo.run_as_admin(&volumes)?;
-    // They would let the cluster of before be found again.
+    // With these Secrets, the operator would recover the previous cluster's identity.
     let secrets = ["delete", "secret", "demo-ca", "demo-courier", "--ignore-not-found"];
     demo.run_as_admin(&secrets)?;
-    // As on another Kubernetes: whoever signed stamps there does not sign here.
+    // Simulate another Kubernetes cluster, whose admission signs stamps with a different key.
     for step in [
         "delete secret confman-stamp-keys",
         "rollout restart deployment confman-admission",
@@ -245,7 +244,7 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         demo.run_as_admin(&words)?;
     }
 
-    // The samples again, with one field more.
+    // Apply the samples again, with `restoreFrom` added.
     let samples = demo.prepare_manifest(SAMPLES)?;
     let nodes = format!("{samples}/nodes.yaml");
     let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
@@ -270,7 +269,7 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     Ok(format!("the pod reads {value} again, still version {version}"))
 }
 
-/// Where backups are, as the spec says it.
+/// The backup location, as JSON for the spec.
 fn backup_location() -> String {
     format!(r#"{{"url": "file://{BACKUP_DIR}", "claimName": "backups"}}"#)
 }
@@ -281,7 +280,7 @@ fn member_id(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<String> {
     id.with_context(|| format!("{name} is no member"))
 }
 
-/// The id of the member `name`, which it keeps for as long as its volume lives.
+/// The ID of the member `name`, which is stable for the lifetime of its volume.
 fn find_member_id(cluster: &Value, name: &str) -> Option<String> {
     let members = cluster.pointer("/status/members")?.as_array()?;
     let member = members.iter().find(|member| text_at(member, "/name") == name)?;

@@ -1,4 +1,4 @@
-//! From the approval with `kubectl patch` to the HTTP read of the new value: the figure that people feel.
+//! Measures the latency that users see: from an approval with `kubectl patch` to reading the new value over HTTP.
 
 use std::io::Write as _;
 use std::process::{Command, Stdio};
@@ -13,9 +13,8 @@ use crate::harness::console::PollResult;
 use crate::harness::http::Connection;
 use crate::harness::processes::Process;
 
-/// Pause between two reads.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// A read that takes longer than this has failed.
+/// How long to wait for the new value to become readable.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Publishes `count` changes and measures each, from starting `kubectl patch` to reading the value over HTTP.
@@ -92,7 +91,7 @@ fn submit_quietly(demo: &DemoContext<'_>, manifest: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// The middle one of some durations; zero for none.
+/// The median of `durations`, or zero if it is empty.
 pub fn median(durations: &[Duration]) -> Duration {
     let mut sorted = durations.to_vec();
     sorted.sort_unstable();

@@ -1,4 +1,4 @@
-//! Everything that is not a node goes away.
+//! Demo step: reads keep working while the operator, admission and the API server are down.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use super::reading::reader_stats;
 use super::{DemoContext, SYSTEM_NAMESPACE};
 use crate::harness::helm::Helm;
 
-/// How long there is no API server either.
+/// How long the API server stays stopped.
 const API_SERVER_OUTAGE: Duration = Duration::from_secs(10);
 
-/// Removes what was installed, stops the API server, and brings both back; the pod reads all the while.
+/// Uninstalls the charts, stops the API server, and restores both, while the reader pod keeps reading.
 pub(super) fn uninstall_and_reinstall(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let helm = Helm::for_kubectl(&demo.kubectl);
@@ -29,9 +29,7 @@ pub(super) fn uninstall_and_reinstall(demo: &mut DemoContext<'_>) -> anyhow::Res
     let note = if was_stopped {
         ""
     } else {
-        ". The API server is not ours to stop"
+        ". The API server was not stopped, because the cluster is not local"
     };
-    Ok(format!(
-        "everything was found again; meanwhile all {reads} reads were answered{note}"
-    ))
+    Ok(format!("all objects survived, and all {reads} reads succeeded{note}"))
 }

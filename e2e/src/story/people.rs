@@ -1,4 +1,4 @@
-//! The steps in which people act, each with `kubectl confman` and their own credentials.
+//! The demo steps in which users act, each with `kubectl confman` and their own credentials.
 
 use anyhow::Context as _;
 use serde_json::Value;
@@ -7,14 +7,13 @@ use super::reading::await_value;
 use super::{APPROVER, CONFIG_NAMESPACE, DemoContext, QUALIFIED_KEY, REQUESTER, plugin};
 use crate::harness::kubectl::text_at;
 
-/// Someone who may ask everywhere and approve nowhere.
+/// A user who may submit requests everywhere but approve none.
 const EDITOR: &str = "cleo";
-/// What the first change publishes.
 const FIRST_VALUE: &str = "2024-01-01";
-/// What the last one publishes: another value than the first, so that the story can be played again.
+/// Differs from the first value, so that the demo can run again.
 const LAST_VALUE: &str = "2026-01-01";
 
-/// ada asks; her own approval is refused, with the reason.
+/// ada submits a change; her own approval is rejected, with the reason.
 pub(super) fn submit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.open = plugin::submit(demo, REQUESTER, (QUALIFIED_KEY, FIRST_VALUE), "Move to the API of 2024")?;
     let rejection = plugin::expect_approval_rejected(demo, REQUESTER, &demo.open)?;
@@ -22,10 +21,10 @@ pub(super) fn submit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         rejection.contains("their own"),
         "refused for another reason: {rejection}"
     );
-    Ok("refused, and nothing has changed: the request waits for somebody else".to_owned())
+    Ok("her approval was rejected; the request still needs another reviewer".to_owned())
 }
 
-/// Whoever may only ask is refused; bob approves.
+/// An editor's approval is rejected; bob approves.
 pub(super) fn approve(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     plugin::expect_approval_rejected(demo, EDITOR, &demo.open)?;
     demo.kubectl.run(demo.console, Some(APPROVER), &["confman", "whoami"])?;
@@ -41,7 +40,7 @@ pub(super) fn approve(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     Ok(format!("published as version {version}"))
 }
 
-/// Back to the first version, which becomes a new one.
+/// Rolls back to the first version, which is published as a new version.
 pub(super) fn roll_back(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.kubectl
         .run(demo.console, Some(REQUESTER), &["confman", "history", QUALIFIED_KEY])?;
@@ -65,7 +64,7 @@ pub(super) fn roll_back(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     Ok(format!("{value} is live again, as version {version}"))
 }
 
-/// One more change, which the pod reads; then everything that happened to the key.
+/// Publishes one more change, waits until the pod reads it, and checks the key's audit trail.
 pub(super) fn audit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let request = plugin::submit(
         demo,
@@ -100,7 +99,5 @@ pub(super) fn audit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     }
     let verified = demo.run_as_admin(&["confman", "audit", CONFIG_NAMESPACE, "--verify"])?;
     anyhow::ensure!(verified.contains("is intact"), "{verified}");
-    Ok(format!(
-        "the pod reads {LAST_VALUE}, and nothing was altered, dropped or moved"
-    ))
+    Ok(format!("the pod reads {LAST_VALUE}, and the audit trail is intact"))
 }

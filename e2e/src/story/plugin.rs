@@ -1,10 +1,10 @@
-//! What people do with `kubectl confman`.
+//! Helpers that run `kubectl confman` as a demo user.
 
 use anyhow::Context as _;
 
 use super::DemoContext;
 
-/// `person` asks for `value` at `key`, which is `payments/api-version`; returns the name of the request.
+/// Submits `value` for `key` (such as `payments/api-version`) as `user`, and returns the name of the request.
 pub(super) fn submit(
     demo: &DemoContext<'_>,
     user: &str,
@@ -16,14 +16,14 @@ pub(super) fn submit(
     parse_request_name(&printed)
 }
 
-/// Name of the request in what `submit` and `rollback` print.
+/// Extracts the request's name from the output of `submit` or `rollback`.
 pub(super) fn parse_request_name(printed: &str) -> anyhow::Result<String> {
     let name = printed.lines().last().and_then(|line| line.split_once(": "));
     let (name, _) = name.with_context(|| format!("no request is named in {printed:?}"))?;
     Ok(name.to_owned())
 }
 
-/// `person` reads the request and approves it; returns the version that it is published as.
+/// Approves the request as `user`, and returns the published version.
 pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<u64> {
     let line = demo
         .kubectl
@@ -34,7 +34,7 @@ pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyh
     version.with_context(|| format!("{request} is not published: {printed}"))
 }
 
-/// `person` may not approve it; returns why.
+/// Tries to approve the request as `user`, expects a rejection, and returns its message.
 pub(super) fn expect_approval_rejected(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<String> {
     let line = demo
         .kubectl

@@ -1,4 +1,4 @@
-//! Asking and approving with nothing but `kubectl`.
+//! Submits and approves a request with plain `kubectl`, without the plugin.
 
 use anyhow::Context as _;
 use serde_json::{Value, json};
@@ -31,10 +31,10 @@ pub(super) fn publish_with_kubectl(demo: &mut DemoContext<'_>) -> anyhow::Result
     Ok(format!("published as version {version}"))
 }
 
-/// Found when the request is published.
+/// Returns `Found` once the request is published.
 ///
 /// # Errors
-/// When it has ended otherwise.
+/// If the request ended in another state.
 pub(super) fn check_published(object: &Value) -> anyhow::Result<PollResult<Value>> {
     let state = text_at(object, "/status/state");
     anyhow::ensure!(
@@ -48,7 +48,7 @@ pub(super) fn check_published(object: &Value) -> anyhow::Result<PollResult<Value
     })
 }
 
-/// The digest of a request, once the cluster has accepted it.
+/// Waits until the cluster has accepted the request, and returns its digest.
 pub(super) fn await_digest(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<String> {
     demo.wait_for(KIND, name, |object| {
         Ok(match text_at(object, "/status/digest") {
@@ -58,7 +58,7 @@ pub(super) fn await_digest(demo: &DemoContext<'_>, name: &str) -> anyhow::Result
     })
 }
 
-/// A request for one change of the story's key.
+/// The manifest of a `PublishRequest` that changes the demo's key.
 pub(super) fn request_manifest(name: &str, value: &str, reason: &str) -> String {
     format!(
         "\
@@ -78,13 +78,13 @@ spec:
     )
 }
 
-/// The JSON patch (RFC 6902) that adds an approval to the inbox.
+/// The JSON patch (RFC 6902) that appends an approval to `status.reviews`.
 pub(super) fn review_patch(reviewer: &str, digest: &str, comment: &str) -> String {
     let entry = json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": digest, "comment": comment});
     json!([{"op": "add", "path": "/status/reviews/-", "value": entry}]).to_string()
 }
 
-/// The one-liner that needs no tool of ours.
+/// The `kubectl patch` arguments that apply a review patch to a request.
 pub(super) fn approval_arguments<'a>(name: &'a str, patch: &'a str) -> [&'a str; 7] {
     ["patch", KIND, name, "--subresource=status", "--type=json", "-p", patch]
 }

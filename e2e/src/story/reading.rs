@@ -1,4 +1,4 @@
-//! What a pod sees.
+//! Starts the demo's reader pod and inspects what it reads.
 
 use anyhow::Context as _;
 use serde_json::Value;
@@ -7,11 +7,12 @@ use super::{CLUSTER, DemoContext, KEY, PATH, STEP_TIMEOUT};
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::text_at;
 
-/// The pod that reads in a loop; its manifest is beside this file.
+/// The pod that reads in a loop; its manifest is next to this file.
 pub(super) const POD: &str = "reader";
 const MANIFEST: &str = "e2e/src/story/reader.yaml";
 
-/// A pod reads the value; it goes on reading until the end of the story. One of an earlier run has counted other things.
+/// Starts the reader pod, which keeps reading until the demo ends, and checks its value. Replaces a pod from an earlier
+/// run, whose counters would be stale.
 pub(super) fn read_from_pod(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.kubectl
         .run_silently(&["delete", "pod", POD, "--ignore-not-found"])?;
@@ -29,13 +30,13 @@ pub(super) fn read_from_pod(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     Ok(format!("the pod reads {value:?}, version {version}"))
 }
 
-/// One GET from inside the reader's pod, with the API key that its Secret gave it.
+/// Sends one `GET` from inside the reader pod, with the API key from its Secret.
 fn get_from_pod(demo: &DemoContext<'_>, url: &str) -> anyhow::Result<Value> {
     let printed = demo.run_as_admin(&["exec", POD, "--", "/reader", "get", url])?;
     serde_json::from_str(&printed).context("the answer is not JSON")
 }
 
-/// What the loop has counted so far: the last line of the pod's log.
+/// The reader pod's counters, from the last line of its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ReaderStats {
     pub(super) reads: u64,
@@ -44,10 +45,10 @@ pub(super) struct ReaderStats {
 }
 
 impl ReaderStats {
-    /// How many reads there were after `before`.
+    /// Returns the number of reads since `before`.
     ///
     /// # Errors
-    /// When one of them was not answered, or there was none.
+    /// If any of them failed, or there were none.
     pub(super) fn successful_reads_since(self, before: Self) -> anyhow::Result<u64> {
         let (reads, failures) = (self.reads - before.reads, self.failures - before.failures);
         anyhow::ensure!(
@@ -59,7 +60,7 @@ impl ReaderStats {
     }
 }
 
-/// Reads the loop's count; waits for its first line.
+/// Fetches the reader pod's counters, waiting for its first log line if necessary.
 pub(super) fn reader_stats(demo: &DemoContext<'_>) -> anyhow::Result<ReaderStats> {
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {
         let log = demo.kubectl.run_silently(&["logs", POD, "--tail=1"])?;
@@ -67,7 +68,7 @@ pub(super) fn reader_stats(demo: &DemoContext<'_>) -> anyhow::Result<ReaderStats
     })
 }
 
-/// Waits until the loop has seen `value`.
+/// Waits until the reader pod has read `value`.
 pub(super) fn await_value(demo: &DemoContext<'_>, value: &str) -> anyhow::Result<()> {
     let seen = format!("value={value}");
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {

@@ -1,4 +1,4 @@
-//! The quick start of the README, typed as it stands there.
+//! Runs the README's quick start exactly as written.
 
 use anyhow::Context as _;
 
@@ -6,13 +6,12 @@ use super::{DemoContext, shell};
 use crate::harness::kubectl::shell_quote;
 use crate::harness::repository_root;
 
-/// The first command of the quick start.
 const FIRST_COMMAND: &str = "kubectl confman status\n";
 
-/// Types the commands that the README gives to whoever has played the story, in the shell that `make demo-shell` opens.
+/// Runs the README's quick start commands after the demo, in the shell that `make demo-shell` opens.
 ///
 /// # Errors
-/// When one of them fails or prints something else than the README says.
+/// If a command fails or its output differs from the README.
 pub fn run_quick_start(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let readme = std::fs::read_to_string(repository_root().join("README.md")).context("read the README")?;
     let block = readme.split("```sh\n").find(|block| block.starts_with(FIRST_COMMAND));

@@ -1,4 +1,4 @@
-//! Has a release's operator write custom resources, for `e2e/testdata`.
+//! Runs a release's operator to record the custom resources that it writes, for `e2e/testdata`.
 
 use std::path::PathBuf;
 

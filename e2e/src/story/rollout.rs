@@ -1,4 +1,4 @@
-//! A bad value reaches a canary, and is undone before the main Deployment sees it.
+//! Demo step: a bad value crashes the canary, and is undone before it reaches the main Deployment.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ pub(super) const CHECKOUT: &str = "checkout";
 pub(super) const CANARY: &str = "checkout-canary";
 const VALUES_MANIFEST: &str = "e2e/src/story/checkout-values.yaml";
 const SERVICE_MANIFEST: &str = "e2e/src/story/checkout.yaml";
-/// From the approval to the undo.
+/// The longest acceptable time from the approval to the undo.
 const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
 
 pub(super) fn crash_canary(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
@@ -25,7 +25,7 @@ pub(super) fn crash_canary(demo: &mut DemoContext<'_>) -> anyhow::Result<String>
     }
     deploy(demo)?;
     let before = main_stage_version(demo)?;
-    // That of an earlier run has drifted, and applying it unchanged would request nothing.
+    // A `ConfigSet` from an earlier run has drifted, and applying it unchanged would create no request.
     let earlier = ["delete", "configset", CHECKOUT, "--ignore-not-found"];
     demo.kubectl.run_silently(&earlier)?;
     let request = apply_config_set(demo, CHECKOUT, VALUES_MANIFEST)?;
@@ -35,7 +35,7 @@ pub(super) fn crash_canary(demo: &mut DemoContext<'_>) -> anyhow::Result<String>
     demo.run_as_admin(&["get", "configset", CHECKOUT])?;
     anyhow::ensure!(main_stage_version(demo)? == before, "the main Deployment was touched");
     Ok(format!(
-        "undone {} after the approval; the main Deployment and its ConfigMap were not touched",
+        "undone {} after the approval; the main Deployment and its ConfigMap were not changed",
         format_duration(elapsed)
     ))
 }
@@ -54,7 +54,7 @@ pub(super) fn start_good_rollout(demo: &DemoContext<'_>) -> anyhow::Result<Strin
     Ok(request)
 }
 
-/// Applies the service, and waits until it runs.
+/// Deploys the sample service, and waits until it is available.
 pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let mut replacements = demo.replacements.clone();
     if matches!(&demo.released, Some((release, _)) if release.version == "0.2.0") {
@@ -71,7 +71,7 @@ pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What any write to the main Deployment or its `ConfigMap` would change.
+/// The main Deployment's generation and its `ConfigMap`'s resource version, which any write would change.
 pub(super) fn main_stage_version(demo: &DemoContext<'_>) -> anyhow::Result<(Value, Value)> {
     let field = |kind, field: &str| {
         let object = demo.kubectl.get(NAMESPACE, kind, CHECKOUT)?;
@@ -83,7 +83,7 @@ pub(super) fn main_stage_version(demo: &DemoContext<'_>) -> anyhow::Result<(Valu
     ))
 }
 
-/// ada applies the `ConfigSet` `name`; gives the name of its request.
+/// Applies the `ConfigSet` `name` as ada, and returns the name of its request.
 fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
     let apply = ["apply", "-f", manifest];
     demo.kubectl.run(demo.console, Some(REQUESTER), &apply)?;
@@ -96,7 +96,7 @@ fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyho
     })
 }
 
-/// ada asks for `value` in the `ConfigSet` `name`; gives the name of its request.
+/// Sets `value` in the `ConfigSet` `name` as ada, and returns the name of its request.
 pub(super) fn submit_value(demo: &DemoContext<'_>, name: &str, value: &str) -> anyhow::Result<String> {
     let replacements = [
         ("WORKERS: 500".to_owned(), value.to_owned()),
@@ -109,7 +109,7 @@ pub(super) fn submit_value(demo: &DemoContext<'_>, name: &str, value: &str) -> a
     )
 }
 
-/// bob approves; gives the time just before.
+/// Approves the request as bob, and returns the time just before the approval.
 pub(super) fn approve(demo: &DemoContext<'_>, request: &str) -> anyhow::Result<Instant> {
     let (line, started) = (
         demo.kubectl
@@ -120,7 +120,7 @@ pub(super) fn approve(demo: &DemoContext<'_>, request: &str) -> anyhow::Result<I
     Ok(started)
 }
 
-/// Waits until `request` is undone because `workload` crashed, in time; gives the time since it was `approved`.
+/// Like `await_undone`, but fails if the undo takes longer than `MAX_UNDO_TIME`. Returns the time since `approved`.
 pub(super) fn await_timely_undo(
     demo: &DemoContext<'_>,
     request: &str,
@@ -137,7 +137,7 @@ pub(super) fn await_timely_undo(
     Ok(elapsed)
 }
 
-/// The same however long it takes; gives the cause.
+/// Waits until `request` is undone because `workload` crashed, and returns the reported cause.
 pub(super) fn await_undone(demo: &DemoContext<'_>, request: &str, workload: &str) -> anyhow::Result<String> {
     let cause = demo.wait_for("publishrequest", request, |object| {
         let delivered = condition(object, "Delivered").filter(|found| found["reason"] == "Undone");

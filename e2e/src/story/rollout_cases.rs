@@ -23,8 +23,8 @@ use crate::harness::watcher::Watcher;
 
 type CaseFn = fn(&Case<'_>) -> anyhow::Result<String>;
 
-/// The slowest come first; `checks-outage` waits for the other users of Prometheus.
-/// A name is also that of the case's objects, so none may be a prefix of another.
+/// Slowest first; `checks-outage` waits for the other users of Prometheus. A case's objects are named after it, so no
+/// name may be a prefix of another.
 const CASES: &[(&str, CaseFn)] = &[
     ("governance", governance::removal_needs_two_admins),
     ("checks-failing", checks::failing_before_blocks),
@@ -55,7 +55,7 @@ const CHECKS_PREFIX: &str = "checks-";
 const OPERATOR_KILLS: &str = "operator-kills";
 /// With many more, two cores take longer to start a pod than the cases' deadlines allow.
 const MAX_CONCURRENT_CASES: usize = 8;
-/// Between the starts of the first cases.
+/// Delay between the starts of the first cases.
 const STAGGER_DELAY: Duration = Duration::from_secs(5);
 const WATCHED_KINDS: &[&str] = &[
     "confignamespace",
@@ -93,10 +93,10 @@ impl RolloutCases {
         })
     }
 
-    /// Runs them on a cluster that serves.
+    /// Runs the selected cases on a serving cluster.
     ///
     /// # Errors
-    /// When any case has failed; the others still run to their end.
+    /// If any case fails; the others still run to completion.
     pub fn run(&self, demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
         let concurrent = self.run_concurrently(demo);
         let kills = if self.operator_kills {

@@ -1,4 +1,4 @@
-//! Rollouts to every kind of workload, while the operator is killed and more is published.
+//! Rollouts to every kind of workload, with operator kills and concurrent changes.
 
 use std::process::Command;
 use std::time::Instant;
@@ -26,7 +26,7 @@ const WORKLOADS: [(&str, &str); 4] = [
     ("daemonset", "checkout-agent"),
 ];
 
-/// The steps of `make rollouts`, after a cluster serves.
+/// The `operator-kills` steps of `make rollouts`; they need a serving cluster.
 pub const OPERATOR_KILL_STEPS: &[Step] = &[
     Step {
         title: "A Deployment, a StatefulSet and a DaemonSet follow a canary",
@@ -42,13 +42,13 @@ pub const OPERATOR_KILL_STEPS: &[Step] = &[
     },
     Step {
         title: "A bad value is undone, with the operator killed at each step",
-        why: "All progress is in Kubernetes objects, so the next leader goes on from there.",
+        why: "All progress is in Kubernetes objects, so the next leader resumes from there.",
         run: kill_at_each_step,
         diagnostics: DIAGNOSTICS,
     },
     Step {
         title: "A second change is published while a bad one is in the canary",
-        why: "It waits for its turn, and is not blamed for the crash.",
+        why: "The second change is queued, and the crash is not attributed to it.",
         run: publish_during_bad_rollout,
         diagnostics: DIAGNOSTICS,
     },
@@ -98,7 +98,7 @@ fn deliver(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 }
 
 fn kill_at_each_step(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    /// Gets the generation of the canary before the change.
+    /// Waits for the moment to kill the operator; the argument is the canary's generation before the change.
     type KillPoint = fn(&DemoContext<'_>, u64) -> anyhow::Result<()>;
     let moments: [(&str, KillPoint); 4] = [
         ("at the publish", |_, _| Ok(())),
@@ -166,7 +166,7 @@ fn crash_stateful_set(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     ))
 }
 
-/// Ends every replica with SIGKILL, so that the next leader has to wait for the lease.
+/// Kills every operator replica with SIGKILL, so that the next leader has to wait for the lease to expire.
 fn kill_operator(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let ids = find_pids("/confman-operator run", &format!("{}/", demo.kubernetes.name))?;
     anyhow::ensure!(!ids.is_empty(), "no operator runs");
@@ -174,7 +174,7 @@ fn kill_operator(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     demo.console.command(&format!("kill -s KILL {}", ids.join(" ")));
     let status = Command::new("kill").args(["-s", "KILL"]).args(&ids).status();
     anyhow::ensure!(status.context("run kill")?.success(), "the operator takes no signal");
-    // New pods, or the kubelet's back-off would grow with each kill.
+    // Replace the pods; otherwise the kubelet's restart back-off would grow with each kill.
     let pods = "app.kubernetes.io/name=confman-operator";
     let delete = ["-n", SYSTEM_NAMESPACE, "delete", "pods", "-l", pods, "--wait=false"];
     demo.kubectl.run_silently(&delete).map(drop)
@@ -206,7 +206,7 @@ fn await_generation(demo: &DemoContext<'_>, index: usize, generation: u64) -> an
     })
 }
 
-/// Waits until every pod says that it has started `workers`, and the rollout is over.
+/// Waits until every pod logs that it started with `workers` workers, and the rollout is complete.
 fn await_workers(demo: &DemoContext<'_>, workers: u32) -> anyhow::Result<()> {
     demo.console.wait_for("the pods", STEP_TIMEOUT, || {
         let namespace = demo.kubectl.get(NAMESPACE, "confignamespace", CHECKOUT)?;

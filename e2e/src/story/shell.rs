@@ -1,5 +1,5 @@
-//! Where the story types its commands, and where people go on: `kubectl` with our plugin, in the Kubernetes namespace of the
-//! samples.
+//! The shell environment of the demo and of `make demo-shell`: `kubectl` with our plugin, in the samples' Kubernetes
+//! namespace.
 
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt as _;
@@ -14,9 +14,9 @@ use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::kubernetes::Kubernetes;
 use crate::harness::processes::workspace_binary;
 
-/// How `kubectl` finds the plugin, and whom it asks to complete a command.
+/// The names under which `kubectl` finds the plugin and its completion helper.
 const PLUGIN_BINARIES: [&str; 2] = ["kubectl-confman", "kubectl_complete-confman"];
-/// For a shell in which somebody sits.
+/// The part of the rc file that applies only to interactive shells.
 const INTERACTIVE_SETUP: &str = r"
 if [[ $- == *i* ]]; then
     PS1='demo \$ '
@@ -28,12 +28,12 @@ if [[ $- == *i* ]]; then
 fi
 ";
 
-/// The file that a shell reads to know this Kubernetes.
+/// Path of the rc file that points a shell at this cluster.
 pub fn rc_file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
     Ok(kubernetes.dir()?.join("shell"))
 }
 
-/// Writes that file, and returns the `kubectl` that such a shell has.
+/// Writes the rc file, and returns a `Kubectl` with the same environment.
 pub(super) fn set_up(kubernetes: &Kubernetes) -> anyhow::Result<Kubectl> {
     let dir = kubernetes.dir()?;
     let bin_dir = dir.join("bin");
@@ -76,10 +76,10 @@ fn replace_symlink(target: &Path, path: &Path) -> anyhow::Result<()> {
     symlink(target, path).with_context(|| format!("make {}", path.display()))
 }
 
-/// Becomes a shell that knows this Kubernetes.
+/// Replaces this process with an interactive shell that is set up for this cluster.
 ///
 /// # Errors
-/// When the story has not been played there.
+/// If the demo has not run on the cluster.
 pub fn open(kubernetes: &Kubernetes) -> anyhow::Result<()> {
     let file = rc_file(kubernetes)?;
     anyhow::ensure!(file.exists(), "there is no demo: run `make demo` first");

@@ -1,8 +1,8 @@
-//! Three teams: what holds for all of them, and what one of them does otherwise.
+//! Demo step: three teams inherit a shared value, and one overrides it.
 
 use super::{APPROVER, DemoContext, plugin};
 
-/// A value for all teams, another one for the shop; payments inherits.
+/// Publishes a value for all teams and an override for the shop, and checks that payments inherits.
 pub(super) fn inherit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     submit_and_approve(
         demo,
@@ -11,17 +11,17 @@ pub(super) fn inherit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         ("teams/log-level", "info"),
         "Less noise everywhere",
     )?;
-    submit_and_approve(demo, "bob", "ada", ("shop/log-level", "debug"), "We look for a mistake")?;
+    submit_and_approve(demo, "bob", "ada", ("shop/log-level", "debug"), "Debug a problem")?;
     demo.kubectl
         .run(demo.console, Some(APPROVER), &["confman", "get", "payments"])?;
     for (key, expected) in [("payments/log-level", "info"), ("shop/log-level", "debug")] {
         let seen = demo.run_as_admin(&["confman", "get", key])?;
         anyhow::ensure!(seen.trim() == expected, "{key} is {seen:?} instead of {expected:?}");
     }
-    Ok("one value for all, and another one where a team has its own".to_owned())
+    Ok("payments inherits the shared value, and the shop overrides it".to_owned())
 }
 
-/// One person asks, another one approves. Nobody is needed for what an earlier run has published.
+/// Submits a change and has it approved, unless an earlier run already published the value.
 fn submit_and_approve(
     demo: &DemoContext<'_>,
     requester: &str,

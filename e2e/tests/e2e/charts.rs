@@ -1,4 +1,5 @@
-//! The charts, by the real Helm: what they render, what they refuse, and what outlives them.
+//! Tests the charts with the real Helm: what they render, which values they reject, and which objects survive an
+//! uninstall.
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
@@ -12,9 +13,10 @@ use serde_json::{Value, json};
 
 use crate::released::expect_resources_to_be_stored_unchanged;
 
-/// Where operator and admission live: no part of a chart, so that no uninstall takes it away with the stamp keys in it.
+/// The namespace of the operator and admission. It is in no chart, so that an uninstall cannot delete it along with the
+/// stamp keys.
 const NAMESPACE_MANIFEST: &str = "manifests/namespace.yaml";
-/// Every option, none as it is by default.
+/// A values file that sets every option to a non-default value.
 const ALL_OPTIONS_VALUES: &str = "e2e/testdata/everything.yaml";
 const INSTALL_HEADER: &str = "\
 # Everything that comes once for each Kubernetes, rendered from charts by `make generate`:
@@ -243,7 +245,7 @@ fn clusters_and_stamp_keys_survive_upgrade_and_reinstall() -> anyhow::Result<()>
         Kubernetes::new(Origin::Local, &name)?.remove_on_process_exit()?;
         let kubernetes = Kubernetes::up_without_pods(&console, &name)?;
         let mut result = upgrade(&console, &kubernetes.kubectl, *release);
-        // What follows the upgrade is the same for every release.
+        // The steps after the upgrade are the same for every release, so they run only once.
         if releases.last() == Some(release) {
             result = result.and_then(|()| reconfigure_and_reinstall(&console, &kubernetes.kubectl));
         }
@@ -265,7 +267,7 @@ fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Re
     let [released_crds, released_confman] = &release.charts();
 
     install(console, &helm, "confman-crds", released_crds, &["--wait"])?;
-    // No operator and no admission run here: this is what they would leave.
+    // Neither the operator nor admission runs here, so the test creates the objects that they would leave.
     kubectl.run(console, None, &["apply", "-f", "manifests/samples/nodes.yaml"])?;
     let released_uids = uids(kubectl, &PRESERVED[..2])?;
     install(console, &helm, "confman-crds", CRDS_CHART, &["--wait"])?;
@@ -365,7 +367,7 @@ fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Re
     Ok(())
 }
 
-/// As the documentation says it, for the first time and for every other time.
+/// Installs or upgrades a chart with the documented command.
 fn install(console: &Console, helm: &Helm, release: &str, chart: &str, extra_arguments: &[&str]) -> anyhow::Result<()> {
     let install = ["upgrade", "--install", release, chart, "--namespace", SYSTEM_NAMESPACE];
     helm.run(console, &[&install, extra_arguments].concat()).map(drop)
@@ -374,7 +376,7 @@ fn install(console: &Console, helm: &Helm, release: &str, chart: &str, extra_arg
 /// Base64 of "CA".
 const CA: &str = "Q0E=";
 
-/// Writes a CA where admission writes its own.
+/// Writes a CA bundle into the webhook configuration, as admission would.
 fn write_ca_bundle(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     let patch = json!([{"op": "add", "path": "/webhooks/0/clientConfig/caBundle", "value": CA}]).to_string();
     let patch = [
@@ -388,7 +390,8 @@ fn write_ca_bundle(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     kubectl.run(console, None, &patch).map(drop)
 }
 
-/// What nobody may lose: a cluster, its definition and the stamp keys; then what `cluster.create` adds.
+/// Objects that must survive upgrades and uninstalls: a cluster, its CRD and the stamp keys, followed by those that
+/// `cluster.create` adds.
 const PRESERVED: [(&str, &str, &str); 6] = [
     ("confman-demo", "confmancluster", "demo"),
     ("", "customresourcedefinition", "confmanclusters.confman.io"),
@@ -402,7 +405,7 @@ fn preserved_uids(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
     uids(kubectl, &PRESERVED)
 }
 
-/// Fails if one of the objects is gone or terminating.
+/// Returns the UIDs of `objects`; fails if one is missing or terminating.
 fn uids(kubectl: &Kubectl, objects: &[(&str, &str, &str)]) -> anyhow::Result<Vec<Value>> {
     let uid = |(namespace, kind, name): &(&str, &str, &str)| {
         let object = kubectl.get(namespace, kind, name)?;

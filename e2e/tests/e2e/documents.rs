@@ -1,4 +1,5 @@
-//! Pages that are generated from the code: `CONFMAN_WRITE_GENERATED=1` writes them again (`make generate`).
+//! Checks that the generated reference pages are current. With `CONFMAN_WRITE_GENERATED=1` (`make generate`), rewrites
+//! them.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -41,7 +42,7 @@ sets the nodes' flags from the [`ConfmanCluster`](crds.md#confmancluster), and t
 [logging and tracing variables](../operations/monitoring.md#logs) and the [kubectl plugin](kubectl-confman.md).
 ";
 
-/// What any operation that needs a login may be answered with; said once.
+/// Problems that any authenticated operation may return; the page lists them only once.
 const COMMON_PROBLEMS: [&str; 11] = [
     "invalid-parameter",
     "unauthorized",
@@ -56,7 +57,7 @@ const COMMON_PROBLEMS: [&str; 11] = [
     "not-found",
 ];
 
-/// Holds the committed page at `docs/NAME` to what is generated.
+/// Fails unless the committed page `docs/NAME` equals `generated`.
 fn ensure_page_is_current(name: &str, generated: &str) -> anyhow::Result<()> {
     let path = repository_root().join("docs").join(name);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
@@ -101,7 +102,7 @@ fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
     ensure_page_is_current("reference/http-api.md", &page)
 }
 
-/// `config` of `/api/v1/config/{path}`.
+/// Returns the section of an API path: `config` for `/api/v1/config/{path}`.
 fn api_area(path: &str) -> &str {
     let path = path.strip_prefix("/api/v1/").unwrap_or(path);
     let path = path.trim_start_matches('/');
@@ -151,7 +152,7 @@ fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The media types, each with the name of the shape where it has one.
+/// Formats the media types, each with its schema names if it has any.
 fn format_media_types(content: &Map<String, Value>) -> String {
     let shown = content.iter().map(|(media_type, content)| {
         let schema = &content["schema"];
@@ -188,7 +189,7 @@ fn committed_flags_page_matches_help_output() -> anyhow::Result<()> {
     ensure_page_is_current("reference/flags.md", &page)
 }
 
-/// A section for each subcommand of `command`, or for itself if it has none.
+/// Writes a section for each subcommand of `command`, or for `command` itself if it has none.
 fn write_command(page: &mut String, command: &[&str]) -> anyhow::Result<()> {
     let mut process = Command::new(workspace_binary(command[0])?);
     let output = process.args(&command[1..]).arg("-h").env_clear().output()?;

@@ -1,4 +1,5 @@
-//! Argo CD and Flux beside Confman on real pods: brings it up, and lets `e2e/gitops` play on it with their own code.
+//! Tests Argo CD and Flux with Confman on real pods: installs Confman, then runs the Go tests in `e2e/gitops`, which
+//! use those tools' own code.
 
 use std::process::Command;
 
@@ -9,7 +10,7 @@ use confman_e2e::harness::repository_root;
 use confman_e2e::story;
 use serde_json::Value;
 
-/// Argo CD retries a refused sync at the same revision, and starts no other meanwhile.
+/// Argo CD retries a rejected sync at the same revision, and starts no other sync meanwhile.
 #[test]
 fn argo_cd_application_retries_with_newest_commit() -> anyhow::Result<()> {
     let manifest = std::fs::read(repository_root().join("manifests/gitops/argocd/application.yaml"))?;
@@ -36,7 +37,7 @@ fn run_gitops_tests(console: &Console, name: &str) -> anyhow::Result<()> {
     story::run_setup(console, &kubernetes)?;
     let kubectl = &kubernetes.kubectl;
     let kubeconfig = kubectl.kubeconfig.as_ref().context("a local one has a kubeconfig")?;
-    // The tests call kubectl by its name.
+    // The Go tests find `kubectl` through `PATH`.
     let dir = kubectl.program.parent().context("kubectl is in a folder")?;
     let path = std::env::var("PATH").context("read PATH")?;
     let status = Command::new("go")
@@ -44,7 +45,7 @@ fn run_gitops_tests(console: &Console, name: &str) -> anyhow::Result<()> {
         .current_dir(repository_root().join("e2e/gitops"))
         .env("PATH", format!("{}:{path}", dir.display()))
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)
-        // As e2e/kube is built, whose packages serve here too.
+        // Same setting as for e2e/kube, so that its compiled packages are reused.
         .env("CGO_ENABLED", "0")
         .status()
         .context("run go")?;

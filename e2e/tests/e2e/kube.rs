@@ -1,4 +1,4 @@
-//! The local Kubernetes of `e2e/kube` itself, without pods: the story on real pods covers those.
+//! Tests the local Kubernetes tooling in `e2e/kube`, without pods; the demo test covers those.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,7 +12,7 @@ use confman_e2e::harness::repository_root;
 
 const USERS: [&str; 7] = ["admin", "platform", "ada", "bob", "cleo", "dan", "mallory"];
 
-/// Runs a script of `e2e/kube`; its output, or an error that holds it.
+/// Runs a script of `e2e/kube` and returns its output, which is also included in the error on failure.
 fn run_script(name: &str, arguments: &[&str]) -> anyhow::Result<String> {
     let output = Command::new(repository_root().join("e2e/kube").join(name))
         .args(arguments)
@@ -33,7 +33,7 @@ fn local_cluster_starts_idempotently_and_cleans_up() -> anyhow::Result<()> {
     let name = format!("kube-test-{}", std::process::id());
     Kubernetes::new(Origin::Local, &name)?.remove_on_process_exit()?;
     let result = check_cluster(&name);
-    // Removed whatever happened; the first error is the one to report.
+    // Always remove the cluster; report the first error.
     let removed = run_script("cluster", &["down", "--name", &name])
         .and_then(|_| run_script("cluster", &["leftovers", "--name", &name]));
     result.and(removed.map(|_| ()))
@@ -118,7 +118,7 @@ fn image_is_minimal_and_reproducible() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A bucket is called by https, as are issuers, webhooks and receivers of spans.
+/// The image must support HTTPS, which nodes use for buckets, issuers, webhooks and trace collectors.
 #[test]
 #[ignore = "needs root for chroot; `make test` runs it"]
 fn node_in_image_chroot_supports_https() -> anyhow::Result<()> {
@@ -129,7 +129,7 @@ fn node_in_image_chroot_supports_https() -> anyhow::Result<()> {
     let output = Command::new("chroot")
         .arg(dir.path())
         .args(["/confman-node", "backups", "--backup-url", "s3://bucket"])
-        // Refused only when there is a client that could send something.
+        // This setting causes the expected error only once an HTTPS-capable client has been built.
         .envs([("AWS_ENDPOINT", "http://127.0.0.1:1"), ("AWS_ALLOW_HTTP", "false")])
         .envs([("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "key")])
         .output()
@@ -139,19 +139,20 @@ fn node_in_image_chroot_supports_https() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes the image of `program` to `archive`.
+/// Writes an image of `binary` to `archive`.
 fn write_image(binary: &Path, archive: &Path) -> anyhow::Result<()> {
     let [binary, archive] = [binary, archive].map(|path| path.display().to_string());
     run_script("image", &["program", "localhost/confman-test:dev", &binary, &archive]).map(drop)
 }
 
-/// Unpacks the files of the image whose archive had the names `outer` and was unpacked to `folder`; their names.
+/// Unpacks the layer of an image archive that is already unpacked in `dir`, with the entries `outer`. Returns the
+/// layer's entries.
 fn unpack_layer(outer: &BTreeSet<String>, dir: &Path) -> anyhow::Result<BTreeSet<String>> {
     let layer = outer.iter().find(|name| name.ends_with("/layer.tar"));
     unpack(&dir.join(layer.context("a layer")?), dir)
 }
 
-/// Unpacks an archive; its names.
+/// Unpacks a tar archive and returns its entry names.
 fn unpack(archive: &Path, into: &Path) -> anyhow::Result<BTreeSet<String>> {
     let output = Command::new("tar")
         .arg("-xvf")

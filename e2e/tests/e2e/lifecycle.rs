@@ -1,5 +1,5 @@
-//! What happens to a cluster in years, on real pods: after the story on a release it is upgraded, its leader dies, a
-//! volume is lost, and everything is lost and restored. `make lifecycle` runs it for each release.
+//! The lifecycle test on real pods: runs the demo on a release, then an upgrade, a leader crash, a lost volume and a
+//! full restore. `make lifecycle` runs it for each release.
 
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};

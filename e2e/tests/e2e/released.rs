@@ -1,4 +1,4 @@
-//! The custom resources of a release: records them, and stores them in an API server again.
+//! Records the custom resources of a release, and checks that the current CRDs store them unchanged.
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 const NAMESPACE: &str = "recorded";
 
-/// The installed CRDs accept each recorded spec and status, and neither prune nor default a field. Admission must not be installed.
+/// Checks that the installed CRDs accept each recorded spec and status without pruning or defaulting a field. Admission
+/// must not be installed.
 pub(crate) fn expect_resources_to_be_stored_unchanged(kubectl: &Kubectl, release: Release) -> anyhow::Result<()> {
     let recorded = release.resources()?;
     if recorded.is_empty() {
@@ -19,7 +20,7 @@ pub(crate) fn expect_resources_to_be_stored_unchanged(kubectl: &Kubectl, release
     kubectl.run_silently(&["create", "namespace", NAMESPACE])?;
     let mut objects = recorded.clone();
     for object in &mut objects {
-        // Without owner references, whose UIDs are of another cluster.
+        // Drop the owner references, whose UIDs belong to another cluster.
         let metadata = &object["metadata"];
         object["metadata"] = json!({"name": metadata["name"], "annotations": metadata["annotations"]});
     }

@@ -9,7 +9,7 @@ use confman_e2e::story::{self, RolloutCases};
 fn rollouts_undo_bad_values_and_spare_good_ones() -> anyhow::Result<()> {
     let cases = RolloutCases::select(&std::env::var("CONFMAN_ROLLOUT_CASES").unwrap_or_default())?;
     let name = format!("confman-rollouts-{}", std::process::id());
-    // Only the local Kubernetes has processes that can be killed from here.
+    // Only the local Kubernetes cluster has processes that this test can kill.
     Kubernetes::with_temporary_cluster(&Console::default(), &name, Origin::Local, |console, kubernetes| {
         cases.run(&mut story::run_setup(console, kubernetes)?)
     })

@@ -1,4 +1,4 @@
-//! Tokens that a real API server issues to service accounts, shown to real nodes which know its issuer and its keys only.
+//! Tests service account tokens from a real API server against real nodes, which know only its issuer and public keys.
 
 use std::time::{Duration, Instant};
 
@@ -12,19 +12,18 @@ use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::nodes::{LocalNodes, Options};
 use serde_json::{Value, json};
 
-/// Kubernetes namespace of the accounts.
+/// Kubernetes namespace of the service accounts.
 const APPS_NAMESPACE: &str = "apps";
-/// The accounts: one that reads, one that writes, one without a role.
+/// The service accounts: a reader, a writer, and one without a role.
 const ACCOUNTS: [&str; 3] = ["web", "deployer", "idle"];
-/// What nodes want to be named as.
+/// The token audience that nodes require.
 const AUDIENCE: &str = "confman";
 const GREETING: &str = "/api/v1/config/apps/greeting";
-/// How long a node may take to learn what the cluster knows.
+/// How long a change may take to reach every node.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
-/// Pause between two looks at a node.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Status and body, as JSON where it is any.
+/// Status and JSON body; the body is `null` if it is not JSON.
 type Response = (u16, Value);
 
 #[test]
@@ -34,7 +33,7 @@ fn service_account_tokens_grant_only_assigned_roles() -> anyhow::Result<()> {
     let kubernetes = Kubernetes::new(Origin::Local, &name)?;
     kubernetes.remove_on_process_exit()?;
     let result = Kubernetes::up_without_pods(&console, &name).and_then(|kubernetes| check_tokens(&kubernetes.kubectl));
-    // Removed whatever happened; the first error is the one to report.
+    // Always remove the cluster; report the first error.
     let removed = kubernetes
         .down(&console)
         .and_then(|()| kubernetes.expect_no_leftovers(&console));
@@ -65,7 +64,7 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// A namespace with a value, and each node knows of it.
+    /// Creates a namespace with roles and a value, and waits until every node has them.
     async fn set_up_namespace(&self) -> anyhow::Result<()> {
         let admin = format!("x-api-key: {}", self.nodes.api_key);
         let node = self.nodes.http.first().context("no node")?;
@@ -90,7 +89,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Nodes that run take up what the operator writes down of a Kubernetes.
+    /// Writes the issuer and keys as the operator would, and waits until the running nodes pick them up.
     async fn trust_api_server(&self) -> anyhow::Result<()> {
         let get = |path: &str| self.kubectl.run_silently(&["get", "--raw", path]);
         let discovery: Value = serde_json::from_str(&get("/.well-known/openid-configuration")?)?;
@@ -137,7 +136,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Two of three nodes hand the token on to the leader, which verifies it again.
+    /// Two of the three nodes forward the token to the leader, which verifies it again.
     async fn check_writes_through_every_node(&self) -> anyhow::Result<()> {
         let deployer = bearer(&self.token("deployer", AUDIENCE)?);
         for (number, node) in self.nodes.http.iter().enumerate() {
@@ -167,7 +166,7 @@ impl Cluster<'_> {
 
     async fn check_wrong_audience_is_rejected(&self) -> anyhow::Result<()> {
         let issuer = text_at(&claims(&self.token("web", AUDIENCE)?)?, "/iss").to_owned();
-        // The API server's own audience too: what a pod has for it by default says nothing to Confman.
+        // Includes the API server's own audience: a pod's default token must not work for Confman.
         for audience in ["vault", issuer.as_str()] {
             self.expect_rejected(&self.token("web", audience)?, audience).await?;
         }
@@ -192,7 +191,7 @@ impl Cluster<'_> {
         for (what, token) in &altered {
             self.expect_rejected(token, what).await?;
         }
-        // They were refused for what they are: the account itself is let in from the same address.
+        // The tokens themselves caused the rejections: the valid one is still accepted from the same address.
         let node = self.nodes.http.first().context("no node")?;
         let response = send(node, &bearer(&idle), "GET /api/v1/whoami", None).await?;
         expect_status(&response, 200, "the unaltered token")
@@ -208,7 +207,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// A token as the API server issues it to a pod's volume.
+    /// Requests a token like the one that the API server projects into a pod's volume.
     fn token(&self, account: &str, audience: &str) -> anyhow::Result<String> {
         let printed = self.kubectl.run_silently(&[
             "-n",
@@ -238,7 +237,7 @@ fn claims(token: &str) -> anyhow::Result<Value> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(body)?).context("read the claims")
 }
 
-/// One request over a connection of its own.
+/// Sends one request over a new connection.
 pub(crate) async fn send(node: &str, credential: &str, line: &str, body: Option<&Value>) -> anyhow::Result<Response> {
     let body = body.map(Value::to_string).unwrap_or_default();
     let request = format!(

@@ -1,11 +1,11 @@
-//! The demo's story on real pods, each step asserted, in a Kubernetes of its own that is gone afterwards.
+//! Runs the demo on real pods and asserts each step, in a temporary Kubernetes cluster.
 
 use confman_e2e::harness::console::{Console, format_duration};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::processes::{MemoryUsage, find_memory_usage};
 use confman_e2e::story;
 
-/// Changes that are published to measure the way from approval to read.
+/// Number of changes published to measure the latency from approval to read.
 const LATENCY_SAMPLES: usize = 11;
 
 #[test]

@@ -1,11 +1,11 @@
-//! Tests that a page names as its proof must exist.
+//! Checks that every test that the threat model cites as evidence exists.
 
 use super::{Finding, TrackedFile};
 
-/// The page whose tables end with a column of tests.
+/// The page whose tables list test names in their last column.
 const THREAT_MODEL_PAGE: &str = "docs/security/threat-model.md";
 
-/// Every test in the last column that no source file has.
+/// Reports every cited test that no source file defines.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let Some(page) = files.iter().find(|file| file.path == THREAT_MODEL_PAGE) else {
         return vec![Finding::new(THREAT_MODEL_PAGE, 0, "the page is gone")];

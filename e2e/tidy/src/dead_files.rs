@@ -1,10 +1,10 @@
-//! Dead files: every tracked `.rs` file is a target of the workspace or declared as a module by one that is reached.
+//! Finds dead files: every tracked `.rs` file must be a workspace target, or a module reachable from one.
 
 use std::collections::BTreeSet;
 
 use super::{Finding, TrackedFile, source};
 
-/// Every `.rs` file that nothing compiles; `roots` are the sources of all targets, build scripts included.
+/// Reports every `.rs` file that nothing compiles; `roots` are the root files of all targets, including build scripts.
 pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let modules = roots.iter().flat_map(|root| source::modules(files, root, true));
     let reached: BTreeSet<&str> = modules.map(|module| module.file).collect();
@@ -21,7 +21,7 @@ pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     .collect()
 }
 
-/// Sources of the targets that a manifest of another workspace names, and its library.
+/// The root files of a crate outside the workspace: the targets that its manifest lists, and its library.
 pub fn roots_of_manifest(manifest: &TrackedFile) -> BTreeSet<String> {
     let dir = manifest.path.rsplit_once('/').map_or("", |(dir, _)| dir);
     let paths = manifest

@@ -1,4 +1,4 @@
-//! Which of our crates may depend on which. `deny.toml` restricts third-party crates.
+//! Checks which workspace crates may depend on which. `deny.toml` restricts third-party crates.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -58,7 +58,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
 /// Crates that the tests of any crate may use, besides test support.
 const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
 
-/// A crate that serves only tests needs no row in [`ALLOWED_DEPENDENCIES`], and is only ever a dev-dependency.
+/// Test-support crates need no row in [`ALLOWED_DEPENDENCIES`], and may only be dev-dependencies.
 fn is_test_support(name: &str) -> bool {
     ["-testing", "-samples", "-fuzz", "-compatibility"]
         .iter()
@@ -93,7 +93,7 @@ struct Target {
 }
 
 impl Metadata {
-    /// Asks cargo about the workspace's own crates.
+    /// Runs `cargo metadata` for the workspace's own crates.
     pub fn load(root: &Path) -> anyhow::Result<Self> {
         let output = Command::new("cargo")
             .args(["metadata", "--format-version=1", "--no-deps", "--offline"])
@@ -105,7 +105,7 @@ impl Metadata {
         serde_json::from_slice(&output.stdout).context("read what cargo metadata printed")
     }
 
-    /// Sources of every target of the workspace, relative to `root`.
+    /// The root source file of every workspace target, relative to `root`.
     pub fn roots(&self, root: &Path) -> BTreeSet<String> {
         let targets = self.packages.iter().flat_map(|package| &package.targets);
         let relative = targets.filter_map(|target| Path::new(&target.src_path).strip_prefix(root).ok());
@@ -130,7 +130,7 @@ impl Metadata {
     }
 }
 
-/// Every arrow that may not be.
+/// Reports every dependency between workspace crates that is not allowed.
 pub fn check(metadata: &Metadata) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in metadata

@@ -1,4 +1,4 @@
-//! Imports: no cycle between a crate's top-level modules, and no source included by path.
+//! Checks imports: no cycle between a crate's top-level modules, and no source included by path.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -9,7 +9,7 @@ use crate::{Finding, TrackedFile};
 /// For each top-level module, the modules that it imports and one file that does so.
 type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>;
 
-/// Every file that uses the `path` attribute, or includes source that no build script generated.
+/// Reports every file that uses the `path` attribute, or includes source that no build script generated.
 pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
     let is_include = |tokens: &[&str]| {
         matches!(
@@ -27,7 +27,7 @@ pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// The shortest import cycle through each top-level module of the libraries and binaries among `roots`.
+/// Reports the shortest import cycle through each top-level module of the libraries and binaries among `roots`.
 ///
 /// Code under `#[cfg(test)]` is ignored, and so are `#[doc(hidden)]` re-exports, which only keep old paths compiling.
 pub fn check_cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
@@ -157,7 +157,7 @@ fn expand_use_tree<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(
     }
 }
 
-/// `path`, written in `module`, from the crate root.
+/// Resolves `path`, as written in `module`, to a path from the crate root.
 fn absolute_path<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
     let mut resolved = module.to_vec();
     for segment in path {
@@ -171,7 +171,7 @@ fn absolute_path<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
     resolved
 }
 
-/// The modules of the cycle, with `start` first and last.
+/// Returns the modules of the shortest cycle through `start`, with `start` first and last.
 fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     let mut seen = BTreeSet::new();
     let mut pending = VecDeque::from([vec![start]]);
@@ -192,7 +192,7 @@ fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>>
 mod tests {
     use super::*;
 
-    /// `a` imports `b`, and `b` and its child have the given source.
+    /// Checks a crate in which `a` imports `b`, and `b` and its child have the given source.
     fn findings(b: &str, child: &str) -> Vec<String> {
         let root = "mod a; mod b; mod c; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
         let files = [

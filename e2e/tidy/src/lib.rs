@@ -1,7 +1,7 @@
-//! Checks of the repository's own shape: files, names, imports, words, links, scripts.
-//! Run them with `cargo test --workspace --test tidy`.
+//! Lints for the repository itself: dead files, file names, crate dependencies, imports, banned words, links and
+//! scripts. Run them with `cargo test --workspace --test tidy`.
 //!
-//! Each check is a pure function from the tracked files to findings, so that its tests plant a violation as text.
+//! Each check is a pure function from the tracked files to findings, so its tests can supply a violation as text.
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -23,19 +23,19 @@ use std::process::Command;
 pub use self::compat::root::*;
 use anyhow::Context as _;
 
-/// One tracked file. Paths are relative to the repository's root, with `/`.
+/// A file that git tracks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrackedFile {
-    /// Path from the root.
+    /// Relative to the repository root, with `/` as the separator.
     pub path: String,
-    /// Whether git records it as executable.
+    /// Whether git records the file as executable.
     pub executable: bool,
-    /// Its content; empty for a file that is not UTF-8.
+    /// The content; empty if the file is not UTF-8.
     pub text: String,
 }
 
 impl TrackedFile {
-    /// A plain file, as tests plant them.
+    /// Creates a non-executable file, for tests.
     pub fn new(path: &str, text: &str) -> Self {
         Self {
             path: path.to_owned(),
@@ -49,7 +49,7 @@ impl TrackedFile {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
 
-    /// True for a file with this ending, given without the dot.
+    /// Whether the file has this extension, given without the dot.
     pub fn has_extension(&self, extension: &str) -> bool {
         Path::new(&self.path)
             .extension()
@@ -57,19 +57,18 @@ impl TrackedFile {
     }
 }
 
-/// One violation.
+/// One violation of a check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
-    /// The file.
     pub path: String,
-    /// Line, from 1; 0 where the file as a whole is meant.
+    /// Line number, from 1; 0 if the finding concerns the whole file.
     pub line: usize,
-    /// What is wrong, and what to do.
+    /// The problem, and how to fix it.
     pub text: String,
 }
 
 impl Finding {
-    /// A finding about a line (from 1), or about the file (0).
+    /// Creates a finding about a line (from 1), or about the whole file (0).
     pub fn new(path: &str, line: usize, text: impl Into<String>) -> Self {
         Self {
             path: path.to_owned(),
@@ -88,13 +87,12 @@ impl fmt::Display for Finding {
     }
 }
 
-/// The repository's root.
 pub fn repository_root() -> PathBuf {
     let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
     crate_dir.ancestors().nth(2).unwrap_or(crate_dir).to_path_buf()
 }
 
-/// Every file that git tracks and that exists, new ones that are not ignored included.
+/// Reads every existing file that git tracks, as well as new files that are not ignored.
 pub fn tracked_files(root: &Path) -> anyhow::Result<Vec<TrackedFile>> {
     let mut files = Vec::new();
     for (arguments, executables_known) in [
@@ -125,10 +123,10 @@ pub fn tracked_files(root: &Path) -> anyhow::Result<Vec<TrackedFile>> {
     Ok(files)
 }
 
-/// Ends a test with every finding, one a line.
+/// Turns findings into a test result.
 ///
 /// # Errors
-/// When there is one.
+/// If there are any findings; the error lists them, one per line.
 pub fn expect_none(mut findings: Vec<Finding>) -> anyhow::Result<()> {
     findings.sort();
     let lines: Vec<_> = findings.iter().map(Finding::to_string).collect();

@@ -1,10 +1,11 @@
-//! Links in Markdown: relative ones lead to a file and a heading that exist; every `make` target named exists.
+//! Checks Markdown pages: relative links must point to existing files and headings, and every `make` target mentioned
+//! must exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Finding, TrackedFile};
 
-/// Every broken link and every unknown `make` target.
+/// Reports every broken link and every unknown `make` target.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let by_path: BTreeMap<&str, &TrackedFile> = files.iter().map(|file| (file.path.as_str(), file)).collect();
     let targets = make_targets(by_path.get("Makefile").map_or("", |file| file.text.as_str()));
@@ -74,7 +75,7 @@ fn link_problem(page: &TrackedFile, link: &str, files: &BTreeMap<&str, &TrackedF
     }
 }
 
-/// The path that `link` means on the page at `page`.
+/// Resolves `link` relative to `page`; `None` if it leaves the repository.
 fn resolve(page: &str, link: &str) -> Option<String> {
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();
@@ -88,7 +89,7 @@ fn resolve(page: &str, link: &str) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// Anchors of the headings, as GitHub makes them.
+/// The anchors of the headings, as GitHub generates them.
 fn heading_anchors(text: &str) -> BTreeSet<String> {
     let titles = text
         .lines()
@@ -112,7 +113,7 @@ fn make_targets(makefile: &str) -> BTreeSet<&str> {
         .collect()
 }
 
-/// The words after `make` in code spans, and in code blocks at the start of a command.
+/// The `make` targets that a line mentions: in code spans, and in code blocks at the start of a command.
 fn mentioned_make_targets(line: &str, in_code: bool) -> impl Iterator<Item = &str> {
     let spans = line.split("`make ").skip(1);
     let command = line

@@ -1,4 +1,5 @@
-//! Names and first lines of files, and what may lie at the top of the repository.
+//! Checks file names, that each Rust file starts with a module comment, and the entries at the top level of the
+//! repository.
 
 use super::{Finding, TrackedFile};
 
@@ -36,7 +37,7 @@ const ALLOWED_TOP_LEVEL: &[&str] = &[
     "rustfmt.toml",
 ];
 
-/// Every finding about names, first lines and the top level.
+/// Reports vague file names, `mod.rs` files, missing module comments and stray top-level entries.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     files.iter().flat_map(check_file).collect()
 }

@@ -1,11 +1,11 @@
-//! Shell scripts: bash, strict, executable, with a line that says their job.
+//! Checks shell scripts: each must use bash in strict mode, be executable, and describe itself on its second line.
 
 use super::{Finding, TrackedFile};
 
 const SHEBANG: &str = "#!/usr/bin/env bash";
 const STRICT_MODE: &str = "set -euo pipefail";
 
-/// Every finding about shell scripts; a script is what ends in `.sh` or begins with a shell's shebang.
+/// Reports every violation in the shell scripts among `files`.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     files
         .iter()
@@ -14,7 +14,7 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// True for a shell script.
+/// Whether the file ends in `.sh` or starts with a shell's shebang.
 pub fn is_script(file: &TrackedFile) -> bool {
     let first = file.text.lines().next().unwrap_or_default();
     file.has_extension("sh") || (first.starts_with("#!") && first.ends_with("sh"))

@@ -1,17 +1,18 @@
-//! Rust source as tokens, and the tree of modules that a crate root declares.
+//! A minimal Rust tokenizer, and the module tree that a crate root declares.
 
 use crate::TrackedFile;
 
-/// One module, in a file of its own or inline.
+/// One module, in its own file or inline.
 pub(crate) struct Module<'a> {
     pub(crate) file: &'a str,
-    /// Names from the crate root down; empty for the root.
+    /// The module path from the crate root; empty for the root.
     pub(crate) path: Vec<&'a str>,
-    /// Its own tokens, without those of inline modules.
+    /// The module's own tokens, without those of its inline modules.
     pub(crate) tokens: Vec<&'a str>,
 }
 
-/// Identifiers, `::` and single punctuation. Comments are dropped, and each string or character literal is `"`.
+/// Splits `text` into identifiers, `::` and single punctuation marks. Comments are dropped, and each string or
+/// character literal becomes `"`.
 pub(crate) fn tokenize(text: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut rest = text.trim_start();
@@ -92,7 +93,8 @@ pub(crate) fn item_length(tokens: &[&str]) -> usize {
     tokens.len()
 }
 
-/// The modules of the crate at `root`, the root first. Code under `#[cfg(test)]` counts only `with_tests`.
+/// The modules of the crate at `root`, the root first. Code under `#[cfg(test)]` is included only if `with_tests` is
+/// set.
 pub(crate) fn modules<'a>(files: &'a [TrackedFile], root: &str, with_tests: bool) -> Vec<Module<'a>> {
     let read = |name: &str, path| {
         let file = files.iter().find(|file| file.path == name)?;

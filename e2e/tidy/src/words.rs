@@ -1,8 +1,9 @@
-//! Words that no file may hold: unfinished work, package registries, folders of one person's machine.
+//! Checks for banned text: markers of unfinished work, package registry hosts, machine-specific paths and merge
+//! conflict markers.
 
 use super::{Finding, TrackedFile};
 
-// Written in two halves, so that this file does not find itself.
+// Each string is split in two, so that this file passes its own check.
 const UNFINISHED_MARKERS: [&str; 4] = [
     concat!("TO", "DO"),
     concat!("FIX", "ME"),
@@ -30,13 +31,13 @@ const CONFLICT_MARKERS: [&str; 3] = [
     concat!(">>>>", ">>> "),
 ];
 
-/// Files that tools write and that name registries by their nature.
+/// Lock files, which tools generate and which necessarily name registries.
 const LOCK_FILES: [&str; 3] = ["Cargo.lock", "go.sum", "package-lock.json"];
 
-/// The built console, which is mostly other people's code.
+/// The built console, which is mostly third-party code.
 const CONSOLE_BUNDLE: &str = "node/console/dist/";
 
-/// Every banned word, by line.
+/// Reports every banned word with its line.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let checked = files
         .iter()

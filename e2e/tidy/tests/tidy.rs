@@ -1,4 +1,4 @@
-//! The repository keeps its own rules; each rule and its planted violation is in `e2e/tidy/src/`.
+//! Runs the repository checks on this repository. Each check is implemented and unit-tested in `e2e/tidy/src/`.
 
 use std::process::Command;
 
@@ -62,7 +62,7 @@ fn top_level_modules_have_no_import_cycle() -> anyhow::Result<()> {
     tidy::expect_none(imports::check_cycles(&tidy::tracked_files(&root)?, &roots))
 }
 
-/// `deny.toml` cannot say this without listing every user of these crates.
+/// `deny.toml` could only express this by listing every crate that may use tokio or hyper.
 #[test]
 fn core_has_no_io_runtime_dependency() -> anyhow::Result<()> {
     let output = Command::new("cargo")
@@ -82,7 +82,7 @@ fn crate_dependencies_follow_allowed_edges() -> anyhow::Result<()> {
     tidy::expect_none(dependencies::check(&metadata))
 }
 
-/// A new dependency is a decision: it shows in review as a line of the snapshot (`make generate` writes it again).
+/// Makes each new dependency visible in review as a line of the snapshot. `make generate` updates the snapshot.
 #[test]
 fn direct_dependencies_are_the_committed_ones() -> anyhow::Result<()> {
     let metadata = dependencies::Metadata::load(&tidy::repository_root())?;

@@ -1,4 +1,4 @@
-//! API keys that the cluster keeps: issued, listed and revoked by admins. Hashes are never shown.
+//! Request and response bodies for issuing, listing and revoking API keys. Key hashes are never returned.
 
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::ids::Timestamp;
@@ -7,86 +7,87 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A key to be issued.
+/// Request to issue an API key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct IssueKeyBody {
-    /// Never used before: 1 to 63 of `[a-z0-9._-]`, letters or digits at the ends; before it the path of the namespace in `scope`,
-    /// if there is one, as in `teams/a/reader`. Roles name it as `key:NAME`.
+    /// Name of the key, which must never have been used before: 1 to 63 characters of `[a-z0-9._-]`, starting and
+    /// ending with a letter or digit. If `scope` has a namespace, prefix the name with its path, as in
+    /// `teams/a/reader`. Roles refer to the key as `key:NAME`.
     pub name: String,
     /// The `ENV` of `confman_ENV_RANDOM`: 1 to 16 letters, digits or dashes.
     pub environment: String,
-    /// What it is for at most: `namespace` (and those below it), `readOnly`.
+    /// Restricts the key to a `namespace` and its descendants, to reads (`readOnly`), or both.
     #[serde(default)]
     #[schema(value_type = Option<Object>)]
     pub scope: KeyScope,
-    /// From this time on it is refused; absent: never.
+    /// Time from which the key is rejected. Default: never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
 }
 
-/// A key that was just issued: the only time that its text is shown.
+/// A newly issued API key. This is the only response that contains the key itself.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyIssuedView {
-    /// Its name.
+    /// Name of the key.
     pub name: String,
-    /// What callers show as `X-API-Key`.
+    /// The secret key, which callers send in the `X-API-Key` header.
     pub key: String,
-    /// The subject to name in roles.
+    /// The subject to use in role assignments.
     #[schema(value_type = String, example = "key:reader")]
     pub principal: Principal,
-    /// When it ends.
+    /// Expiry time; absent if the key never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
 }
 
 impl std::fmt::Debug for KeyIssuedView {
-    /// Without the text of the key.
+    /// Omits the secret key.
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "KeyIssuedView {{ name: {:?}, .. }}", self.name)
     }
 }
 
-/// A key as admins see it.
+/// An API key's metadata, as listed for admins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApiKeyView {
-    /// Its name.
+    /// Name of the key.
     pub name: String,
-    /// The subject to name in roles.
+    /// The subject to use in role assignments.
     #[schema(value_type = String, example = "key:reader")]
     pub principal: Principal,
-    /// The `ENV` of its text.
+    /// The `ENV` of `confman_ENV_RANDOM`.
     pub environment: String,
-    /// What it is for at most.
+    /// The key's restrictions: a `namespace` with its descendants, `readOnly`, or both.
     #[schema(value_type = Object)]
     pub scope: KeyScope,
-    /// Who issued it.
+    /// The principal that issued the key.
     #[schema(value_type = String)]
     pub created_by: Principal,
-    /// When.
+    /// Time at which the key was issued.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// When it ends.
+    /// Expiry time; absent if the key never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
-    /// Since when it is refused for good.
+    /// Time at which the key was permanently revoked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub revoked_at: Option<Timestamp>,
-    /// When it was last used on the node that answers, since that started.
+    /// Time of the key's last use on the responding node, since that node started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub last_used_at: Option<Timestamp>,
 }
 
 impl ApiKeyView {
-    /// The view of `key`.
+    /// Builds the view of a stored key, leaving out its hash.
     pub fn of(key: &ApiKeyRecord, last_used_at: Option<Timestamp>) -> Self {
         let ApiKeyRecord {
             name,

@@ -1,8 +1,8 @@
-//! Audit events as a reader sees them: exactly as they are hashed, so that altered ones show.
+//! Response types of the audit routes. Events are returned exactly as they are hashed, so that tampering is detectable.
 //!
-//! There is one chain for the whole cluster. A page (`application/json`) has the events that the caller may read and the
-//! query asks for, without those in between. An export (`application/x-ndjson`) is the whole chain as [`AuditLine`]s: what
-//! is not shown is a stub, so that every export can be verified. `docs/reference/audit-format.md` describes both.
+//! The cluster has a single hash chain. A page (`application/json`) holds only the events that match the query and that
+//! the caller may read. An export (`application/x-ndjson`) is the whole chain as [`AuditLine`]s, with a stub for each
+//! hidden event, so that every export can be verified. `docs/reference/audit-format.md` describes both.
 
 mod values;
 
@@ -24,30 +24,30 @@ use crate::config::PositionView;
 #[serde(transparent)]
 pub struct AuditEventView(pub AuditEvent);
 
-/// One line of an export: an event is written as it is, everything else is an object with one member that says what it is.
+/// One line of an export. An event is written as is; any other line is an object whose only member names its kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AuditLine {
-    /// The first line.
+    /// The header, which is always the first line.
     Begin(AuditBegin),
-    /// An event.
+    /// An event that the caller may read and that matches the query.
     Event(Box<AuditEvent>),
-    /// An event that is not shown.
+    /// The stub of a hidden event, which keeps the chain verifiable.
     Hidden(AuditStub),
-    /// The last line: without it the export was cut off.
+    /// The trailer. An export without it was truncated.
     End(AuditEnd),
 }
 
-/// First line of an export: `{"begin":{…}}`. What it says is not covered by a hash.
+/// First line of an export: `{"begin":{…}}`. Its content is not covered by a hash.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditBegin {
-    /// [`AuditBegin::FORMAT`].
+    /// Version of the export format: [`AuditBegin::FORMAT`].
     pub format: u32,
-    /// The cluster.
+    /// ID of the exported cluster.
     pub cluster_id: ClusterId,
-    /// Events of this namespace and those below it are shown, as far as the caller may read them.
+    /// The export shows the events of this namespace and its descendants that the caller may read.
     pub namespace: NamespacePath,
-    /// True if the query asked for some of them only.
+    /// True if query filters hide some of those events.
     pub filtered: bool,
 }
 
@@ -60,14 +60,15 @@ impl AuditBegin {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditEnd {
-    /// Number of events of the cluster when the export began, hidden ones included.
+    /// Number of events in the cluster when the export began, including hidden ones.
     pub count: u64,
-    /// How many of them are hidden.
+    /// Number of hidden events.
     pub hidden: u64,
-    /// Hash of the last; 64 zeros if there is none.
+    /// Hash of the last event; 64 zeros if there are no events.
     pub hash: Digest,
 }
 
+/// Wire form of the lines that are not events.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 enum TaggedLine {
@@ -76,7 +77,7 @@ enum TaggedLine {
     End(AuditEnd),
 }
 
-/// Which marker a line has; its other members do not matter yet.
+/// Detects which tag a line has, if any, without parsing the rest.
 #[derive(Deserialize)]
 struct LineTags<'a> {
     #[serde(borrow)]
@@ -88,10 +89,10 @@ struct LineTags<'a> {
 }
 
 impl AuditLine {
-    /// Parses one line.
+    /// Parses one line of an export.
     ///
     /// # Errors
-    /// If it is none of the four, has members that this version does not know, or a member twice.
+    /// If the line is none of the four kinds, or has an unknown or duplicate member.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         let LineTags { begin, hidden, end } = serde_json::from_str(text)?;
         if begin.is_none() && hidden.is_none() && end.is_none() {
@@ -108,10 +109,10 @@ impl AuditLine {
         }
     }
 
-    /// Appends the line, with its newline.
+    /// Appends the line and a newline to `out`.
     ///
     /// # Errors
-    /// Never, when writing to memory.
+    /// Never: writing to memory does not fail.
     pub fn write(self, out: &mut Vec<u8>) -> Result<(), serde_json::Error> {
         match self {
             Self::Event(event) => serde_json::to_writer(&mut *out, &event)?,
@@ -124,103 +125,103 @@ impl AuditLine {
     }
 }
 
-/// What a walk over the chain on one node found.
+/// The result of verifying the audit hash chain on one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditVerifyView {
-    /// False if an event was altered, dropped, inserted or moved, as far as the walk went.
+    /// False if an event in the verified range was altered, removed, inserted or reordered.
     pub ok: bool,
-    /// True if the walk reached the head. Otherwise call again with `nextCursor`.
+    /// True if verification reached the head of the chain. Otherwise repeat the request with `nextCursor`.
     pub complete: bool,
-    /// Number of events walked so far, from the first of the cluster.
+    /// Number of events verified so far, counted from the cluster's first event.
     pub count: u64,
-    /// Where the chain ends on this node.
+    /// The head of the chain on this node.
     pub head: AuditHeadView,
     /// The first event that breaks the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken: Option<BrokenView>,
-    /// Pass as `cursor` to walk on; opaque.
+    /// Opaque cursor: pass it as `cursor` to continue the verification.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
 
-/// Where the chain ends.
+/// The head of the audit hash chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditHeadView {
-    /// Number of events.
+    /// Number of events in the chain.
     pub count: u64,
-    /// Hash of the last.
+    /// Hash of the last event.
     #[schema(value_type = String)]
     pub hash: Digest,
-    /// Time of the last.
+    /// Time of the last event.
     #[schema(value_type = String, format = DateTime)]
     pub time: Timestamp,
 }
 
-/// Where and how the chain is broken.
+/// A break in the audit hash chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BrokenView {
-    /// Id of the event at which it shows; none if events are missing at the end.
+    /// ID of the event at which verification failed; absent if events are missing at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<String>,
-    /// In words.
+    /// Human-readable description of the break.
     pub detail: String,
 }
 
-/// Shape of an [`AuditEventView`], for the description of the interface.
+/// One event of the audit log.
 #[derive(ToSchema)]
 #[schema(as = AuditEvent, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditEventSchema {
     /// `evt_INDEX_SEQ`, unique in the cluster.
     id: String,
-    /// Position of the log entry.
+    /// Position of the Raft log entry that produced the event.
     position: PositionView,
-    /// 0, 1, … among the events of one log entry.
+    /// Sequence number among the events of the same log entry, starting at 0.
     seq: u32,
-    /// When.
+    /// Time of the event.
     #[schema(format = DateTime)]
     time: String,
-    /// What happened, e.g. `config.published`.
+    /// The type of the event, such as `config.published`.
     action: String,
-    /// Who did it.
+    /// Who performed the action.
     actor: AuditActorSchema,
-    /// To what.
+    /// The namespace and key that the action affected.
     resource: AuditResourceSchema,
-    /// What changed, by version and digest.
+    /// The versions and digests before and after the change.
     change: Option<AuditChangeSchema>,
-    /// Under which request.
+    /// The publish request that the event belongs to.
     workflow: Option<AuditWorkflowSchema>,
-    /// What the person wrote.
+    /// The actor's comment.
     comment: Option<String>,
-    /// W3C trace id of the call that caused it.
+    /// W3C trace ID of the request that caused the event.
     trace_id: Option<String>,
-    /// Hash of the event before.
+    /// Hash of the previous event.
     previous_hash: String,
     /// Hash of this event.
     hash: String,
 }
 
-/// Shape of the actor of an event.
+/// The principal that caused an audit event.
 #[derive(ToSchema)]
 #[schema(as = AuditActor, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditActorSchema {
-    /// With `values=true`; not hashed.
+    /// The kind of actor. Present with `values=true`; not hashed.
     r#type: Option<ActorType>,
     /// The principal, e.g. `user:ada`.
     principal: String,
-    /// The groups that gave the right to it, as the stamp names them.
+    /// The groups that authorized the action, as named in the stamp.
     groups: Option<Vec<String>>,
-    /// Id of the stamp key that signed the person's intent, where one did.
+    /// ID of the stamp key that signed the person's action, if it was stamped.
     stamp_key_id: Option<String>,
-    /// Peer address, where there was one.
+    /// The client's IP address, if known.
     ip: Option<String>,
 }
 
-/// Shape of the resource of an event.
+/// The namespace and key that an audit event is about.
 #[derive(ToSchema)]
 #[schema(as = AuditResource)]
 #[expect(dead_code, reason = "only its schema is used")]
@@ -231,18 +232,18 @@ pub struct AuditResourceSchema {
     key: Option<String>,
 }
 
-/// Shape of the change of an event.
+/// The change that an audit event records.
 #[derive(ToSchema)]
 #[schema(as = AuditChange, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditChangeSchema {
-    /// Version that was live before.
+    /// The live version before the event.
     previous_version: Option<u64>,
-    /// Version that is live now.
+    /// The live version after the event.
     new_version: Option<u64>,
-    /// Digest before: of the value, or of the governance fields of a namespace.
+    /// Digest before the event: of the value, or of a namespace's governance fields.
     previous_digest: Option<String>,
-    /// Digest now.
+    /// Digest after the event.
     new_digest: Option<String>,
     /// With `values=true`: the value before, any JSON including `null`; binary as a base64 string. Not hashed.
     #[schema(value_type = Option<Value>)]
@@ -260,30 +261,30 @@ pub struct AuditChangeSchema {
     new_value_omitted: Option<OmissionReason>,
 }
 
-/// Shape of the workflow of an event.
+/// The publish request that an audit event belongs to.
 #[derive(ToSchema)]
 #[schema(as = AuditWorkflow, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditWorkflowSchema {
-    /// The request.
+    /// ID of the publish request.
     request_id: String,
-    /// Its state after the event.
+    /// State of the request after the event.
     state: String,
     /// Content digest that was submitted, approved or rejected.
     digest: String,
-    /// What the request does to its key.
+    /// The operation that the request performs on its key.
     operation: Option<String>,
     /// Live version at submission, 0 for none.
     base_version: Option<u64>,
-    /// Version that a rollback goes back to.
+    /// The version that a rollback restores.
     to_version: Option<u64>,
-    /// Approvals that it needs.
+    /// Number of approvals that the request needs.
     required_approvals: Option<u8>,
-    /// Whose approval cannot count.
+    /// Contributors to the change, whose approval does not count.
     contributors: Option<Vec<String>>,
-    /// How many keys its change set changes.
+    /// Number of keys that the change set changes.
     set_size: Option<u32>,
-    /// Which of those keys this event publishes, from 1.
+    /// Position in the change set of the key that this event publishes, starting at 1.
     set_position: Option<u32>,
     /// The request's `undoWindow`, `autoUndo` and `publishAt`.
     #[schema(value_type = Option<Object>)]

@@ -1,4 +1,4 @@
-//! Requests that change several keys of a namespace at once.
+//! Request and response types of change sets: publish requests that change several keys of a namespace atomically.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub struct ChangeSetBody {
     /// 1 to 2000 changes, each of a different key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changes: Option<Vec<KeyChangeBody>>,
-    /// Undoes this published request. Refused if one of its keys has changed since.
+    /// ID of a published request to revert. Rejected if one of its keys has changed since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub reverts: Option<RequestId>,
@@ -32,36 +32,36 @@ pub struct ChangeSetBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub restore_to: Option<Timestamp>,
-    /// The content revision that the namespace must have at submission and at publication, as a dry run of `restoreTo` gives
-    /// it. `restoreTo` sets it by itself.
+    /// The content revision that the namespace must have at submission and at publication, as returned by a dry run of
+    /// `restoreTo`. `restoreTo` sets it automatically.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_revision: Option<u64>,
-    /// Why, at most 2 KiB.
+    /// Reason for the change: at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The rejected, withdrawn or superseded request that this one retries.
+    /// ID of the rejected, withdrawn or superseded request that this one resubmits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub resubmits: Option<RequestId>,
-    /// Subjects that it is made on behalf of; they may not approve it.
+    /// Subjects on whose behalf the request is submitted. They cannot approve it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub on_behalf_of: BTreeSet<String>,
-    /// How long after publication its requester or any publisher may undo it alone, such as `1h`. `0s` opts out of the
-    /// namespace's default.
+    /// How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`
+    /// opts out of the namespace's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
     pub undo_window: Option<Period>,
-    /// Lets the operator undo it within that window if its rollout or watch fails.
+    /// Lets the operator undo the change within the undo window if its rollout or watch fails.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
-    /// Once approved, it is published at this time.
+    /// Publishes the change at this time, once it is approved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub publish_at: Option<Timestamp>,
 }
 
 impl ChangeSetBody {
-    /// A body for `namespace` that asks for nothing yet.
+    /// Creates a body for `namespace` with no changes and all optional fields unset.
     pub fn new(namespace: NamespacePath) -> Self {
         Self {
             namespace,
@@ -83,7 +83,7 @@ impl ChangeSetBody {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyChangeBody {
-    /// The key.
+    /// The key to change.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// `Put` (default), `Delete` or `Rollback`.
@@ -100,7 +100,7 @@ pub struct KeyChangeBody {
     /// The new value as bytes in standard base64.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub binary: Option<String>,
-    /// The new value as the address of a secret.
+    /// The new value as a reference to an external secret, such as `vault://payments/stripe#key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<String>,
     /// Digest of the draft to publish.
@@ -110,13 +110,13 @@ pub struct KeyChangeBody {
     /// The version that a `Rollback` restores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// The live version that the change was made against, 0 for no such key.
+    /// The live version that the change is based on; 0 if the key must not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
 }
 
 impl KeyChangeBody {
-    /// Puts `value`, or deletes the key if there is none.
+    /// Creates a `Put` of `value`, or a `Delete` if it is `None`.
     pub fn put_or_delete(key: ConfigKey, value: Option<&ConfigValue>) -> Self {
         let string_of = |kind| {
             let value = value.filter(|value| value.value_type() == kind)?;
@@ -137,6 +137,7 @@ impl KeyChangeBody {
     }
 }
 
+/// The serde default of `operation`.
 pub(crate) fn put() -> Operation {
     Operation::Put
 }
@@ -145,7 +146,7 @@ pub(crate) fn put() -> Operation {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyChangeView {
-    /// The key.
+    /// The key to change.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// `Put`, `Delete` or `Rollback`.
@@ -155,29 +156,30 @@ pub struct KeyChangeView {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
-    /// Its type.
+    /// Type of the proposed value.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub value_type: Option<ValueType>,
     /// The version that a rollback restores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// The live version that the requester expected, 0 for no such key.
+    /// The live version that the requester expected; 0 if the key must not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
-    /// The key's last version at submission, 0 for none.
+    /// The key's last version at submission; 0 if it had none.
     pub base_version: u64,
-    /// The version that it published or found.
+    /// The version that the request published, or found already live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<u64>,
     /// True if the value is a secret and so is not shown.
     pub sensitive: bool,
-    /// True if the key already was as requested, and so gets no new version.
+    /// True if the key already had the requested state, and so gets no new version.
     pub unchanged: bool,
 }
 
 impl KeyChangeView {
-    /// The view of `change`; none if its value is not JSON, which would be a damaged record.
+    /// Builds the view of `change`, hiding secrets. Returns `None` if the value is not JSON, which means a corrupt
+    /// record.
     pub fn of(change: RequestedChange<'_>) -> Option<Self> {
         let sensitive = change.is_hidden();
         let shown = change.value.filter(|_| !sensitive);

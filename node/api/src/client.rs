@@ -1,4 +1,7 @@
-//! A typed client for nodes: tries its endpoints in turn and says what is known about a failed call.
+//! Typed HTTP clients for nodes: [`Client`] for the public API and [`OperatorClient`] for the internal one.
+//!
+//! Both fail over between their endpoints, and return a [`ClientError`] that says whether a failed write may have taken
+//! effect.
 
 mod audit;
 mod cluster;
@@ -35,28 +38,28 @@ pub use reqwest::Body as RelayBody;
 pub use watch::{Watch, WatchEvent, WatchOptions};
 pub use write::{NewValue, RollbackResult};
 
-/// Why a call did not succeed.
+/// Why a request failed. Only `OutcomeUnknown` leaves open whether a write took effect.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// The state machine said no; nothing changed. Repeating gives the same answer until something else changes.
+    /// The state machine rejected the write; nothing changed. A retry fails the same way until the state changes.
     #[error("refused: {0}")]
     Refused(Rejection, Box<Problem>),
-    /// The node answered another problem; nothing changed.
+    /// The node responded with any other problem; nothing changed.
     #[error("the node answered {} {}: {}", .0.status, .0.title, .0.detail)]
     Problem(Box<Problem>),
-    /// No endpoint could be reached, or none answered a read; nothing changed.
+    /// No endpoint could be reached, or none responded to a read; nothing changed.
     #[error("no node can be reached: {0}")]
     Unreachable(String),
-    /// A node answered a read with something that this client does not understand; nothing changed.
+    /// The response to a read could not be parsed; nothing changed.
     #[error("the answer of the node cannot be read: {0}")]
     Unreadable(String),
-    /// A write was sent and no answer came: it may or may not have happened. Repeat it with the same id.
+    /// A write was sent but no response arrived, so it may or may not have been applied. Retry it with the same ID.
     #[error("the outcome is not known: {0}")]
     OutcomeUnknown(String),
 }
 
 impl ClientError {
-    /// The problem, where a node answered one.
+    /// Returns the problem document, if a node responded with one.
     pub fn problem(&self) -> Option<&Problem> {
         match self {
             Self::Refused(_, problem) | Self::Problem(problem) => Some(problem),
@@ -64,12 +67,13 @@ impl ClientError {
         }
     }
 
-    /// True when the node answered 404.
+    /// Returns `true` if the node responded with 404.
     pub fn is_not_found(&self) -> bool {
         self.problem().is_some_and(|problem| problem.status == 404)
     }
 
-    /// True when the same call may succeed later without anything else changing: no leader, busy, unreachable, unknown.
+    /// Returns `true` if retrying the same request may succeed: no leader, overload, no connection or an unknown
+    /// outcome.
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Refused(..) => false,
@@ -82,21 +86,21 @@ impl ClientError {
 /// Why a client could not be built.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    /// No endpoint, or one that is no URL.
+    /// The endpoint list is empty, or an endpoint is not an HTTP(S) URL.
     #[error("endpoint {0:?} is not a URL like https://host:port")]
     BadEndpoint(String),
     /// A certificate or key is not valid PEM of the right kind.
     #[error("cannot read the {what}: {detail}")]
     BadPem {
-        /// Which input.
+        /// The invalid input, such as `CA` or `client key`.
         what: &'static str,
-        /// Why.
+        /// The parse error.
         detail: String,
     },
-    /// The certificate and key were refused by the TLS library.
+    /// rustls rejected the certificate or key.
     #[error("cannot set up TLS")]
     Tls(#[source] rustls::Error),
-    /// The HTTP library refused the settings.
+    /// reqwest rejected the settings.
     #[error("cannot set up the HTTP client")]
     Http(#[source] reqwest::Error),
 }

@@ -1,4 +1,5 @@
-//! How the cluster does, for those who look after it.
+//! Request and response types of the cluster administration routes: status, membership, leadership, snapshots, backups
+//! and stamp keys.
 
 use confman_core::cluster::StampKey;
 use confman_core::ids::{ClusterId, Timestamp};
@@ -9,95 +10,96 @@ use utoipa::ToSchema;
 use crate::internal::MemberRole;
 use crate::validation::{check_peer_address, node_id};
 
-/// The cluster as the asked node sees it, and what each member says of itself.
+/// The cluster's status as the responding node sees it, with each member's own report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterStatusView {
     /// UID of the `ConfmanCluster`.
     #[schema(value_type = String)]
     pub cluster_id: ClusterId,
-    /// Cluster version: what came with a later one cannot be used yet.
+    /// The replicated cluster version. Features of later versions cannot be used yet.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
-    /// The node that answers; node ids are decimal text, since a u64 does not fit JSON numbers.
+    /// ID of the responding node. Node IDs are decimal strings, because a 64-bit integer does not fit a JSON number.
     pub node_id: String,
-    /// Current term.
+    /// The current Raft term.
     pub term: u64,
-    /// Node id of the leader; absent while none is known.
+    /// Node ID of the leader; absent while none is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Index of the last entry that is known to be committed.
+    /// Index of the last log entry that is known to be committed.
     pub committed_index: u64,
-    /// Every member.
+    /// All members of the cluster.
     pub members: Vec<ClusterMemberView>,
 }
 
-/// Of a node that does not say it.
+/// The cluster version assumed for nodes that do not report one.
 const fn first_version() -> u16 {
     1
 }
 
-/// One member.
+/// One member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterMemberView {
-    /// Its node id.
+    /// The member's node ID.
     pub node_id: String,
-    /// Where its peers reach it, `host:port`.
+    /// The member's peer address, as `host:port`.
     pub address: String,
-    /// Its role, as far as the asked node knows.
+    /// The member's Raft role, as far as the responding node knows.
     pub role: MemberRole,
-    /// What it says of itself; absent if it did not answer within a second.
+    /// The member's own status report; absent if it did not respond within a second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub report: Option<MemberReportView>,
 }
 
-/// What a member says of itself.
+/// The status that a member reports about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberReportView {
-    /// Version of its program.
+    /// Version of the member's binary.
     pub version: String,
-    /// Highest cluster version that its program supports.
+    /// Highest cluster version that the member's binary supports.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
-    /// Its term.
+    /// The member's current Raft term.
     pub term: u64,
-    /// Index of the last entry of its log.
+    /// Index of the last entry in the member's log.
     pub last_log_index: u64,
-    /// Index of the last entry that it has applied.
+    /// Index of the last entry that the member has applied.
     pub last_applied_index: u64,
-    /// Index of the last entry in its newest snapshot; 0 if it has none.
+    /// Index of the last entry in the member's newest snapshot; 0 if it has none.
     pub snapshot_index: u64,
-    /// Committed entries that it has not applied.
+    /// Number of committed entries that the member has not applied yet.
     pub lag: u64,
-    /// Its volume.
+    /// Disk usage of the member's volume.
     pub disk: DiskView,
 }
 
-/// A volume. Tables only: what is not in a table yet and snapshots come on top.
+/// Disk usage of a node's volume. The log and state sizes count database tables only, excluding unflushed writes and
+/// snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiskView {
-    /// Bytes of the log.
+    /// Size of the Raft log in bytes.
     pub log_bytes: u64,
-    /// Bytes of the state.
+    /// Size of the state in bytes.
     pub state_bytes: u64,
-    /// Bytes that are free to the node.
+    /// Free space available to the node, in bytes.
     pub free_bytes: u64,
-    /// Bytes of the file system.
+    /// Capacity of the file system in bytes.
     pub total_bytes: u64,
 }
 
-/// A change of who is a member: one of its fields.
+/// A membership change. Set exactly one of `add` and `remove`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MembershipBody {
-    /// `host:port` of a node that is to be a member: it must be started for this cluster, with an empty volume.
+    /// Peer address (`host:port`) of the node to add. It must have been started for this cluster, with an empty volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(custom(|_, (): &()| self.check_add()))]
     pub add: Option<String>,
-    /// Node id of a member that is to be none.
+    /// Node ID of the member to remove.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(inner(custom(node_id)))]
     pub remove: Option<String>,
@@ -113,53 +115,53 @@ impl MembershipBody {
     }
 }
 
-/// What has become of a node.
+/// A node's membership: `learner` (catching up; becomes a voter automatically), `voter` or `removed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum MembershipState {
-    /// It is a member, and votes by itself once it has caught up.
+    /// A non-voting member, which becomes a voter automatically once it has caught up.
     Learner,
-    /// It votes.
+    /// A voting member.
     Voter,
-    /// It is no member.
+    /// No longer a member.
     Removed,
 }
 
-/// What came of a change of who is a member.
+/// The result of a membership change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipView {
-    /// Whom it was about.
+    /// ID of the node that was added or removed.
     pub node_id: String,
-    /// What has become of it.
+    /// The node's membership after the change.
     pub state: MembershipState,
 }
 
-/// Who is to lead.
+/// Request to transfer leadership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TransferBody {
-    /// Node id of a voter; without it the leadership goes to the voter that is closest to the leader.
+    /// Node ID of the voter that becomes leader. Default: the most up-to-date voter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(inner(custom(node_id)))]
     pub to: Option<String>,
 }
 
-/// Who leads.
+/// The leader after a leadership transfer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LeaderView {
-    /// Its node id.
+    /// Node ID of the leader.
     pub leader: String,
 }
 
-/// The newest snapshot of the node that answers.
+/// The newest snapshot of the responding node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SnapshotView {
-    /// The node.
+    /// ID of the node that took the snapshot.
     pub node_id: String,
-    /// Index of the last entry in it.
+    /// Index of the last log entry in the snapshot.
     pub snapshot_index: u64,
 }
 
@@ -167,49 +169,49 @@ pub struct SnapshotView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupView {
-    /// Its name, by which `confman-node restore --backup` finds it.
+    /// Name of the backup, as passed to `confman-node restore --backup`.
     pub name: String,
-    /// The cluster.
+    /// ID of the cluster that was backed up.
     #[schema(value_type = String)]
     pub cluster_id: ClusterId,
-    /// When it was begun.
+    /// Time at which the backup started.
     #[schema(value_type = String, format = DateTime)]
     pub taken_at: Timestamp,
-    /// Log index of its snapshot: the first that can be restored.
+    /// Log index of the backup's snapshot: the earliest point that can be restored.
     pub snapshot_index: u64,
-    /// Log index of its last entry: the last that can be restored.
+    /// Log index of the backup's last entry: the latest point that can be restored.
     pub last_index: u64,
-    /// Bytes of its files.
+    /// Total size of the backup's files in bytes.
     pub bytes: u64,
 }
 
-/// The complete backups at the destination of the node that answers.
+/// The complete backups in the responding node's backup destination.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupsView {
-    /// Every one of this cluster, the oldest first.
+    /// The backups of this cluster, oldest first.
     pub items: Vec<BackupView>,
 }
 
-/// The keys that admission may stamp with.
+/// The public keys that verify admission's stamps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StampKeysView {
-    /// Every one, also those that have ended.
+    /// All stamp keys, including expired and retired ones.
     #[schema(value_type = Vec<StampKeySchema>)]
     pub items: Vec<StampKey>,
 }
 
-/// The schema of a [`StampKey`], a public key of the admission service.
+/// A public key that verifies the stamps of the admission service.
 #[derive(ToSchema)]
 #[schema(as = StampKey, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct StampKeySchema {
-    /// Its name: 1 to 64 of `[A-Za-z0-9._-]`.
+    /// ID of the key: 1 to 64 characters of `[A-Za-z0-9._-]`.
     key_id: String,
     /// Ed25519 public key (RFC 8032): 32 bytes in standard base64.
     public_key: String,
-    /// Stamps of later are refused; at most 90 days ahead when it is added.
+    /// Stamps made after this time are rejected. At most 90 days in the future when the key is added.
     #[schema(value_type = String, format = DateTime)]
     not_after: String,
 }

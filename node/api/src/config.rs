@@ -1,4 +1,4 @@
-//! Published values as a reader sees them.
+//! Request and response types of `/api/v1/config`: published values, key listings, key metadata and direct writes.
 
 use std::collections::BTreeSet;
 
@@ -22,34 +22,34 @@ pub struct ConfigValueView {
     /// Namespace of the key.
     #[schema(value_type = String, example = "/teams/payments")]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String, example = "rate-limit")]
     pub key: ConfigKey,
     /// The value: any JSON; binary as a base64 string.
     #[schema(value_type = Value)]
     pub value: Box<RawValue>,
-    /// Its type: `string`, `number`, `boolean`, `null`, `json`, `binary` or `secret-ref`.
+    /// Type of the value: `string`, `number`, `boolean`, `null`, `json`, `binary` or `secret-ref`.
     #[serde(rename = "type")]
     #[schema(value_type = String, example = "number")]
     pub value_type: ValueType,
-    /// 1, 2, 3 … per key.
+    /// Version number, counted per key from 1.
     pub version: u64,
     /// Digest of the value; also the `ETag`.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// When it was published.
+    /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
-    /// In whose name: the last approver, or the writer where approval was not required.
+    /// Who published the version: the last approver, or the writer if no approval was required.
     #[schema(value_type = String, example = "user:bob")]
     pub published_by: Principal,
-    /// Everyone whose approval counted, in order.
+    /// The principals whose approval counted, in order.
     #[schema(value_type = Vec<String>)]
     pub approvers: Vec<Principal>,
-    /// The publish request it came from.
+    /// ID of the publish request that created the version; `null` for a direct write.
     #[schema(value_type = Option<String>)]
     pub request_id: Option<RequestId>,
-    /// Where in the log it was written.
+    /// Position of the Raft log entry that wrote the version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
 }
@@ -63,14 +63,14 @@ pub struct PositionView {
     pub index: u64,
 }
 
-/// Everything of [`ConfigValueView`] before `value`, in order.
+/// The fields of [`ConfigValueView`] before `value`, in order.
 #[derive(Serialize)]
 struct FieldsBeforeValue<'a> {
     namespace: &'a NamespacePath,
     key: &'a ConfigKey,
 }
 
-/// Everything of [`ConfigValueView`] after `value`, in order.
+/// The fields of [`ConfigValueView`] after `value`, in order.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct FieldsAfterValue<'a> {
@@ -85,11 +85,11 @@ struct FieldsAfterValue<'a> {
     position: LogPosition,
 }
 
-/// Appends the JSON of [`ConfigValueView`] for `version` to `out`, without parsing the value again.
-/// False (and nothing written) for a tombstone.
+/// Appends the JSON of a [`ConfigValueView`] for `version` to `out`, without reparsing the value. For a tombstone,
+/// writes nothing and returns `false`.
 ///
 /// # Panics
-/// Never: the metadata has text keys only and memory takes every byte.
+/// Never: the metadata has only string keys, and writing to memory does not fail.
 pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
     let (Some(value), Some(digest)) = (&version.value, &version.digest) else {
         return false;
@@ -110,7 +110,7 @@ pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
     };
     out.reserve(value.canonical_bytes().len() + 512);
     serde_json::to_writer(&mut *out, &head).expect("paths serialise to memory");
-    // The closing brace of the head and the opening one of the tail make room for the value.
+    // Splice the value between the two objects, replacing the head's `}` and the tail's `{`.
     out.pop();
     out.extend_from_slice(b",\"value\":");
     write_value(value, out);
@@ -120,7 +120,7 @@ pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
     true
 }
 
-/// The value as JSON text: canonical JSON is written as it is stored.
+/// Appends the value as JSON. Canonical JSON is copied as it is stored.
 fn write_value(value: &ConfigValue, out: &mut Vec<u8>) {
     match value.value_type() {
         ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
@@ -132,36 +132,36 @@ fn write_value(value: &ConfigValue, out: &mut Vec<u8>) {
     }
 }
 
-/// What changes of what people say about a key; what is left out stays, and null clears.
+/// A JSON merge patch of a key's metadata: omitted fields stay unchanged, and a `null` description clears it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[garde(allow_unvalidated)]
 pub struct MetaPatch {
-    /// What it is for.
+    /// Free-form description of the key.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
     pub description: Option<Option<String>>,
-    /// All tags.
+    /// Replaces all tags.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tags: Option<BTreeSet<String>>,
-    /// True: no namespace below may have this key.
+    /// If true, no descendant namespace may override this key.
     #[serde(rename = "final", skip_serializing_if = "Option::is_none")]
     pub is_final: Option<bool>,
-    /// All pinned versions.
+    /// Replaces the set of pinned versions, which history retention never deletes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pins: Option<BTreeSet<u64>>,
 }
 
-/// A member that is there, be it null.
+/// Deserializes a present field as `Some`, even if it is `null`.
 #[expect(
     clippy::option_option,
-    reason = "no member, null and a text are three things (RFC 7396)"
+    reason = "an absent field, null and a string all differ (RFC 7396)"
 )]
 fn given<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
 }
 
 impl MetaPatch {
-    /// `meta` with what is given.
+    /// Returns `meta` with the fields of this patch applied.
     pub fn apply_to(self, meta: EntryMeta) -> EntryMeta {
         EntryMeta {
             description: self.description.unwrap_or(meta.description),
@@ -179,25 +179,25 @@ pub struct KeyView {
     /// Namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// Type of the live value.
     #[serde(rename = "type")]
     #[schema(value_type = String)]
     pub value_type: ValueType,
-    /// Number of the live version.
+    /// Version number of the live value.
     pub version: u64,
     /// Digest of the live value.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// When it was published.
+    /// Time at which the live value was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
 }
 
 impl KeyView {
-    /// What a listing shows of `version`; none for a tombstone.
+    /// Builds the listing item for `version`, or `None` for a tombstone.
     pub fn of(version: &Version) -> Option<Self> {
         Some(Self {
             namespace: version.namespace.clone(),
@@ -210,26 +210,26 @@ impl KeyView {
     }
 }
 
-/// What a direct write made.
+/// The result of a direct write or deletion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WrittenView {
     /// Namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// Number of the live version.
+    /// The key's version number after the write.
     pub version: u64,
-    /// Digest of the live value; also the `ETag`. None of a deletion.
+    /// Digest of the live value; also the `ETag`. Absent after a deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub digest: Option<Digest>,
-    /// Where in the log the live version was written; an equal value makes no new one.
+    /// Position of the Raft log entry that wrote the live version. Writing an equal value creates no new version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
-    /// What the write meant for descendants: `UnprotectedDescendant` and `SecretInDescendant`.
+    /// Warnings about the write's effect on descendants: `UnprotectedDescendant` and `SecretInDescendant`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,

@@ -1,4 +1,4 @@
-//! The text of a cursor: what it is bound to, and the place it names.
+//! Encodes opaque pagination cursors. A cursor holds a position and a fingerprint that binds it to its query.
 
 pub use crate::compat::cursor::*;
 use base64::Engine as _;
@@ -6,12 +6,12 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
 const VERSION: &str = "1";
 
-/// The cursor for `place`, bound to `fingerprint`, which has no dot in it.
+/// Encodes a cursor for `position`, bound to `fingerprint`, which must not contain a dot.
 pub fn encode(fingerprint: &str, position: &str) -> String {
     URL_SAFE_NO_PAD.encode(format!("{VERSION}.{fingerprint}.{position}"))
 }
 
-/// The place that `text` names; none unless it is a cursor that is bound to `fingerprint`.
+/// Returns the position in the cursor `text`, or `None` if it is malformed or bound to another fingerprint.
 pub fn decode(text: &str, fingerprint: &str) -> Option<String> {
     let text = String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
     let mut parts = text.splitn(3, '.');

@@ -1,4 +1,4 @@
-//! What changed between two values, as clients see it.
+//! Response types for the diff between two values.
 
 use confman_core::diff::{Diff, DiffContent, DiffEntry};
 use confman_core::digest::Digest;
@@ -6,33 +6,34 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-/// The difference of two values. `entries` is a JSON Patch (RFC 6902), unless it is truncated or masked, or of bytes.
+/// The difference between two values. `entries` is a JSON Patch (RFC 6902), unless the diff is truncated or masked or a
+/// value is binary.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct DiffView {
-    /// What changed; empty if nothing did.
+    /// The changes; empty if the values are equal.
     pub entries: Vec<DiffEntryView>,
     /// Whether there are more entries than are listed.
     pub truncated: bool,
-    /// Whether the content is sensitive, so that only the fact of a change is told.
+    /// Whether the content is sensitive, so that the diff shows only that something changed.
     pub masked: bool,
 }
 
-/// One change.
+/// One change in a diff.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiffEntryView {
     /// `add`, `remove` or `replace`.
     #[schema(example = "replace")]
     pub op: String,
-    /// Where (RFC 6901); empty for the value as a whole.
+    /// JSON Pointer (RFC 6901) to the changed part; empty for the whole value.
     #[serde(rename = "path")]
     #[schema(example = "/limits/0/perMinute")]
     pub pointer: String,
-    /// What was there: any JSON. Absent for an addition, for bytes and where the content is masked.
+    /// The old content: any JSON. Absent for an addition, for binary values and if the diff is masked.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub before: Option<Box<RawValue>>,
-    /// What is there now: any JSON. Absent for a removal, for bytes and where the content is masked.
+    /// The new content: any JSON. Absent for a removal, for binary values and if the diff is masked.
     #[serde(
         rename = "value",
         default,
@@ -41,31 +42,31 @@ pub struct DiffEntryView {
     )]
     #[schema(value_type = Option<Value>)]
     pub after: Option<Box<RawValue>>,
-    /// The bytes that were there.
+    /// Size and digest of the old value, if it is binary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before_binary: Option<BinaryView>,
-    /// The bytes that are there now.
+    /// Size and digest of the new value, if it is binary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_binary: Option<BinaryView>,
 }
 
-/// Bytes, without the bytes.
+/// The size and digest of a binary value, without its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BinaryView {
-    /// How many there are.
+    /// Size in bytes.
     pub size: usize,
     /// Digest of the value.
     #[schema(value_type = String)]
     pub digest: Digest,
 }
 
-/// A member that is there, `null` included.
+/// Deserializes a present field as `Some`, even if it is `null`.
 pub(crate) fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::<RawValue>::deserialize(deserializer).map(Some)
 }
 
 impl DiffView {
-    /// The view of `diff`.
+    /// Builds the view of `diff`. `masked` says whether its content was hidden as sensitive.
     pub fn of(diff: Diff, masked: bool) -> Self {
         Self {
             entries: diff.entries.into_iter().map(DiffEntryView::from_entry).collect(),

@@ -1,4 +1,4 @@
-//! Drafts as editors see them.
+//! Response types of the draft routes. A draft is an unpublished value that only editors can see.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ pub struct DraftView {
     /// Namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// The value, any JSON; binary as a base64 string. Absent for secrets.
@@ -30,36 +30,37 @@ pub struct DraftView {
     )]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
-    /// Its type.
+    /// Type of the value.
     #[serde(rename = "type")]
     #[schema(value_type = String)]
     pub value_type: ValueType,
-    /// Digest of the value: its entity tag, and what a request names.
+    /// Digest of the value. It is the draft's entity tag, and a publish request refers to the draft by it.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// Who began it.
+    /// The principal that created the draft.
     #[schema(value_type = String)]
     pub author: Principal,
-    /// Everyone who ever wrote to it: none of them may approve it.
+    /// Everyone who has ever written to the draft. None of them can approve it.
     #[schema(value_type = Vec<String>)]
     pub contributors: BTreeSet<Principal>,
-    /// When it changed last.
+    /// Time of the last change.
     #[schema(value_type = String, format = DateTime)]
     pub updated_at: Timestamp,
-    /// Who changed it last.
+    /// The principal that made the last change.
     #[schema(value_type = String)]
     pub updated_by: Principal,
     /// True if the value is a secret and so is not shown.
     #[serde(default)]
     pub sensitive: bool,
-    /// What publishing it would break now: it cannot be submitted like this. Absent in a list, and where that is too much to look at.
+    /// The schema violations that publishing the draft would cause now, which block its submission. Absent in listings,
+    /// and if there is too much to validate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<Object>>)]
     pub violations: Option<Vec<Violation>>,
 }
 
 impl DraftView {
-    /// The view of `draft`; of a secret without its value.
+    /// Builds the view of `draft`, omitting the value if it is sensitive or encrypted.
     pub fn of(draft: Draft, sensitive: bool) -> Self {
         let shown = Some(&draft.value).filter(|value| !sensitive && !value.is_sealed());
         Self {
@@ -78,14 +79,14 @@ impl DraftView {
     }
 }
 
-/// A draft that was written.
+/// The result of writing a draft.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DraftWrittenView {
     /// Namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// Digest of the value.
@@ -93,7 +94,8 @@ pub struct DraftWrittenView {
     pub digest: Digest,
     /// Log index of the change.
     pub revision: u64,
-    /// What publishing it would break now: it cannot be submitted like this. Absent where that is too much to look at.
+    /// The schema violations that publishing the draft would cause now, which block its submission. Absent if there is
+    /// too much to validate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<Object>>)]
     pub violations: Option<Vec<Violation>>,

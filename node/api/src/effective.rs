@@ -1,4 +1,4 @@
-//! What a namespace sees: its own values over those that it inherits.
+//! The response type for effective values: a namespace's own values, layered over those that it inherits.
 
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
@@ -8,41 +8,42 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-/// One value as a namespace sees it, and where it comes from.
+/// One effective value of a namespace, with its origin.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EffectiveValueView {
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String, example = "rate-limit")]
     pub key: ConfigKey,
     /// The value: any JSON; binary as a base64 string.
     #[schema(value_type = Value)]
     pub value: Box<RawValue>,
-    /// Its type: `string`, `number`, `boolean`, `null`, `json`, `binary` or `secret-ref`.
+    /// Type of the value: `string`, `number`, `boolean`, `null`, `json`, `binary` or `secret-ref`.
     #[serde(rename = "type")]
     #[schema(value_type = String, example = "number")]
     pub value_type: ValueType,
-    /// The namespace whose value it is: the one that was asked for, or one above it.
+    /// The namespace that owns the value: the requested one, or an ancestor.
     #[schema(value_type = String, example = "/teams")]
     pub origin: NamespacePath,
-    /// Number of the live version of the key there.
+    /// Version number of the key in the `origin` namespace.
     pub version: u64,
     /// Digest of the value.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// When it was published.
+    /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
-    /// True if the schema calls the key sensitive or encrypted.
+    /// True if the schema marks the key as sensitive or encrypted.
     #[serde(default)]
     pub sensitive: bool,
-    /// What to use instead, if the schema calls the key deprecated.
+    /// What to use instead, if the schema marks the key as deprecated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deprecated: Option<String>,
 }
 
 impl EffectiveValueView {
-    /// The view of `version`, whose value must not be sealed, and whose key is `deprecated` with this advice; none for a tombstone.
+    /// Builds the view of `version`, whose value must already be decrypted. `deprecated` is the schema's deprecation
+    /// notice. Returns `None` for a tombstone.
     pub fn of(version: &Version, deprecated: Option<String>) -> Option<Self> {
         let value = version.value.as_ref()?;
         Some(Self {

@@ -9,18 +9,18 @@ use utoipa::ToSchema;
 
 use crate::diff::present;
 
-/// Largest value that is included; the request's diff has larger ones.
+/// Larger values are omitted; the request's diff shows them.
 const MAX_VALUE_BYTES: usize = 1024;
-/// Longest value in a summary.
+/// Longer values are truncated in a summary.
 const MAX_SUMMARY_CHARS: usize = 60;
 
-/// One key of one namespace's effective view.
+/// The change of one key in one namespace's effective view.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct EffectiveChangeView {
     /// The namespace whose view changes.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// The effective value before; absent if there is none.
@@ -29,7 +29,7 @@ pub struct EffectiveChangeView {
     /// The effective value after; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<ChangedValueView>,
-    /// Both in one line without control characters.
+    /// The old and new value on one line, without control characters.
     #[schema(example = "30 (from /environments) → 3")]
     pub summary: String,
 }
@@ -40,7 +40,7 @@ pub struct ChangedValueView {
     /// The namespace that owns the value.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// Its version there; absent for the proposed value.
+    /// The version in that namespace; absent for the proposed value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
     /// Any JSON. Absent for secrets, binary values, values over 1 KiB, and those that are not retained.
@@ -51,16 +51,16 @@ pub struct ChangedValueView {
     pub sensitive: bool,
 }
 
-/// One side of a change, before it is rendered.
+/// The old or new effective value of a change, before it is rendered as a [`ChangedValueView`].
 #[derive(Clone, Debug)]
 pub struct EffectiveValue {
     /// The namespace that owns the value.
     pub namespace: NamespacePath,
-    /// Its version there; none for the proposed value.
+    /// The version in that namespace; `None` for the proposed value.
     pub version: Option<u64>,
-    /// None if it is not retained.
+    /// `None` if the version is no longer retained.
     pub value: Option<ConfigValue>,
-    /// True if it must be masked.
+    /// True if the value must be masked.
     pub is_secret: bool,
 }
 
@@ -109,7 +109,7 @@ fn truncate_for_summary(json: &str) -> String {
 }
 
 impl EffectiveChangeView {
-    /// The change of `key` as seen from `namespace`.
+    /// Builds the change of `key` as seen from `namespace`.
     pub fn new(
         namespace: &NamespacePath,
         key: &ConfigKey,

@@ -1,4 +1,4 @@
-//! The versions of a key, and what changed between two of them.
+//! Response types of the history routes: a key's versions, and the diff between two of them.
 
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
@@ -13,19 +13,22 @@ use crate::config::PositionView;
 use crate::diff::DiffView;
 
 /// One version of a key.
-#[expect(clippy::struct_excessive_bools, reason = "each says something else of a version")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent properties of a version"
+)]
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct VersionView {
-    /// 1, 2, 3 … per key.
+    /// Version number, counted per key from 1.
     pub version: u64,
-    /// True if this is the live one.
+    /// True if this is the live version.
     pub live: bool,
-    /// True if the key was deleted by it: it has no value.
+    /// True if this version deleted the key, and so has no value.
     pub deleted: bool,
-    /// True if the retention never drops it.
+    /// True if the version is pinned, so that history retention never deletes it.
     pub pinned: bool,
-    /// The value, where values are asked for: any JSON, binary as a base64 string. Never that of a sensitive version.
+    /// The value, with `values=true`: any JSON, binary as a base64 string. Always absent for a sensitive version.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -41,28 +44,28 @@ pub struct VersionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub digest: Option<Digest>,
-    /// True if the schema called the key sensitive or encrypted: a history does not show its value.
+    /// True if the schema marked the key as sensitive or encrypted. The history does not show such a value.
     pub sensitive: bool,
-    /// When it was published.
+    /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
-    /// In whose name: the last approver, or the writer where approval was not required.
+    /// Who published the version: the last approver, or the writer if no approval was required.
     #[schema(value_type = String, example = "user:bob")]
     pub published_by: Principal,
-    /// Everyone whose approval counted, in order.
+    /// The principals whose approval counted, in order.
     #[schema(value_type = Vec<String>)]
     pub approvers: Vec<Principal>,
-    /// The publish request it came from; absent for a direct write.
+    /// ID of the publish request that created the version; absent for a direct write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub request_id: Option<RequestId>,
-    /// Where in the log it was written.
+    /// Position of the Raft log entry that wrote the version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
 }
 
 impl VersionView {
-    /// The view of `version`, with its value if `values` says so and it is not sensitive.
+    /// Builds the view of `version`. The value is included if `values` is true and the version is not sensitive.
     pub fn of(version: Version, values: bool) -> Self {
         let hidden = is_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
@@ -96,14 +99,14 @@ pub struct VersionDiffView {
     /// Namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// The earlier side; 0 for no value at all.
+    /// The older version; 0 means no value.
     pub from: u64,
-    /// The later side; 0 for no value at all.
+    /// The newer version; 0 means no value.
     pub to: u64,
-    /// What makes the second of the first.
+    /// The changes that turn `from` into `to`.
     pub diff: DiffView,
 }
 

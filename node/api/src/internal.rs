@@ -1,36 +1,44 @@
-//! The courier's side of the contract: `/internal/v1/*`, own port, client certificate of the cluster's CA only.
+//! Types of the operator's internal API, `/internal/v1/*`. It has its own port, and requires a client certificate from
+//! the cluster's CA.
 //!
-//! The courier reads names, numbers and diffs in which secrets are masked: no outcome here has a value in it either.
-//! Bodies of commands are the command types of `confman-core` as JSON; a node decides nothing about them before the log.
+//! The operator reads names, numbers and diffs with secrets masked, and no command outcome contains a value. Command
+//! bodies are the command types of `confman-core` as JSON; a node decides nothing about them before they reach the log.
 //!
-//! | Route | Body → answer |
+//! Commands, which return a [`CommandResponse<Outcome>`]:
+//!
+//! | Route | Body |
 //! |---|---|
-//! | `GET /internal/v1/status` | → [`NodeStatus`] |
-//! | `POST /internal/v1/initialise` | [`InitialiseRequest`] → [`Recorded<Outcome>`] |
-//! | `POST /internal/v1/membership` | [`MembershipBody`](crate::cluster::MembershipBody) → [`MembershipView`](crate::cluster::MembershipView) |
-//! | `POST /internal/v1/transfer-leader` | [`TransferBody`](crate::cluster::TransferBody) → [`LeaderView`](crate::cluster::LeaderView) |
-//! | `POST /internal/v1/backup` | → [`NodeStatus`], which tells later how that ended |
-//! | `POST /internal/v1/stamp-keys` | [`RegisterStampKey`] → [`Recorded<Outcome>`] |
-//! | `POST /internal/v1/stamp-keys:retire` | [`RetireStampKey`] → [`Recorded<Outcome>`] |
-//! | `GET /internal/v1/stamp-keys` | → [`Items<StampKey>`] |
-//! | `PUT /internal/v1/governance` | [`GovernCluster`] → [`Recorded<Outcome>`] |
-//! | `GET /internal/v1/governance` | → [`ClusterGovernanceStatus`], linearizable |
-//! | `PUT /internal/v1/namespaces` | [`DeclareNamespace`] → [`Recorded<Outcome>`] |
-//! | `GET /internal/v1/namespaces` | → [`Items<ConfigNamespace>`], linearizable |
-//! | `GET /internal/v1/namespace-standing?namespace=PATH` | → [`NamespaceStanding`](crate::projection::NamespaceStanding), linearizable |
-//! | `GET /internal/v1/projection?namespace=PATH&format=F&effective=B` | → [`Projection`](crate::projection::Projection), linearizable |
-//! | `GET /internal/v1/publications?namespace=PATH&effective=B&after=N&upTo=N` | → [`Items`] of [`Publication`](crate::projection::Publication), linearizable |
-//! | `POST /internal/v1/compare` | [`CompareValues`](crate::projection::CompareValues) → [`Compared`](crate::projection::Compared), linearizable |
-//! | `GET /internal/v1/watch` | → every change of the cluster as `GET /api/v1/watch` tells it, without values |
-//! | `POST /internal/v1/namespaces:release` | [`ReleaseNamespace`] → [`Recorded<Outcome>`] |
-//! | `POST /internal/v1/publish-requests` | [`SubmitRequest`] → [`Recorded<Outcome>`] |
-//! | `GET /internal/v1/publish-requests?state=PendingReview&after=ID&limit=N` | → [`RequestPage`], linearizable |
-//! | `GET /internal/v1/publish-requests/{id}` | → [`PublishRequestView`] with its review, without its value, linearizable; 404 |
-//! | `POST /internal/v1/publish-requests/{id}:review` | [`ReviewRequest`] with the decision in the stamp → [`Recorded<Outcome>`] |
-//! | `POST /internal/v1/publish-requests/{id}:withdraw` | [`WithdrawRequest`] → [`Recorded<Outcome>`] |
-//! | `POST /internal/v1/publish-requests/{id}:undo` | [`FailedRollout`] → [`Recorded<Outcome>`] |
+//! | `POST initialise` | [`InitialiseRequest`] |
+//! | `POST stamp-keys` | [`RegisterStampKey`] |
+//! | `POST stamp-keys:retire` | [`RetireStampKey`] |
+//! | `PUT governance` | [`GovernCluster`] |
+//! | `PUT namespaces` | [`DeclareNamespace`] |
+//! | `POST namespaces:release` | [`ReleaseNamespace`] |
+//! | `POST publish-requests` | [`SubmitRequest`] |
+//! | `POST publish-requests/{id}:review` | [`ReviewRequest`], with the decision in the stamp |
+//! | `POST publish-requests/{id}:withdraw` | [`WithdrawRequest`] |
+//! | `POST publish-requests/{id}:undo` | [`FailedRollout`] |
 //!
-//! A refusal is a problem (RFC 9457) whose member `rejection` is the [`Rejection`] as JSON.
+//! Other routes, where (L) marks a linearizable read:
+//!
+//! | Route | Body → response |
+//! |---|---|
+//! | `GET status` | [`NodeStatus`] |
+//! | `POST membership` | `MembershipBody` → `MembershipView` |
+//! | `POST transfer-leader` | `TransferBody` → `LeaderView` |
+//! | `POST backup` | [`NodeStatus`], which later reports the result |
+//! | `GET stamp-keys` | [`Items<StampKey>`] |
+//! | `GET governance` (L) | [`ClusterGovernanceStatus`] |
+//! | `GET namespaces` (L) | [`Items<ConfigNamespace>`] |
+//! | `GET namespace-standing?namespace=PATH` (L) | `NamespaceStatus` |
+//! | `GET projection?namespace=PATH&format=F&effective=B` (L) | `Projection` |
+//! | `GET publications?namespace=PATH&effective=B&after=N&upTo=N` (L) | `Items<Publication>` |
+//! | `POST compare` (L) | `CompareValues` → `CompareResponse` |
+//! | `GET watch` | Every change in the cluster, as in `GET /api/v1/watch`, without values |
+//! | `GET publish-requests?state=PendingReview&after=ID&limit=N` (L) | [`RequestPage`] |
+//! | `GET publish-requests/{id}` (L) | [`PublishRequestView`] with its review, without its value; or 404 |
+//!
+//! A rejected command returns a problem (RFC 9457) whose `rejection` member is the [`Rejection`] as JSON.
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, LogPosition, RequestId, Timestamp};
@@ -58,50 +66,50 @@ pub use confman_core::publish_request::{
 pub use crate::compat::internal::*;
 pub use crate::publish_request::PublishRequestView;
 
-/// An accepted command and the log position of its entry.
+/// The response to an accepted command: its outcome and the position of its log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CommandResponse<T> {
-    /// What came of it.
+    /// The result of applying the command.
     pub outcome: T,
     /// Term and index of the log entry.
     pub position: LogPosition,
 }
 
-/// A complete list; internal lists are bounded by the cluster's own limits and not paged.
+/// A complete list. Internal lists are bounded by the cluster's own limits, and so are not paginated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Items<T> {
-    /// The items.
+    /// All items of the list.
     pub items: Vec<T>,
 }
 
-/// A publish request by its names, without its content.
+/// Identifies a publish request and its Kubernetes object, without its content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RequestReference {
-    /// UID of its object.
+    /// The request ID, which is the UID of the `PublishRequest` object.
     pub id: RequestId,
-    /// Kubernetes namespace of its object.
+    /// Kubernetes namespace of the `PublishRequest` object.
     pub kubernetes_namespace: String,
-    /// Name of its object.
+    /// Name of the `PublishRequest` object.
     pub name: String,
 }
 
-/// Some of the publish requests in one state, by id.
+/// One page of the publish requests in a given state, ordered by ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestPage {
-    /// The requests.
+    /// The requests on this page.
     pub items: Vec<RequestReference>,
-    /// The `after` of the next page; none on the last one.
+    /// The `after` parameter for the next page; `None` on the last page.
     pub next: Option<RequestId>,
 }
 
-/// Asks ordinal 0 to bootstrap the cluster.
+/// Asks the node with ordinal 0 to bootstrap the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct InitialiseRequest {
-    /// The one-use token that every node was started with.
+    /// The single-use bootstrap token that every node was started with.
     pub token: String,
     /// UID of the `ConfmanCluster`.
     pub cluster_id: ClusterId,
@@ -113,14 +121,14 @@ pub struct InitialiseRequest {
     pub members: Vec<String>,
     /// Admins of `/`.
     pub root_admins: Vec<Principal>,
-    /// Workflow floor of `/`.
+    /// The workflow of `/`; no namespace can have a looser one.
     pub workflow: Workflow,
-    /// How long superseded versions stay where no namespace says it; none: for ever.
+    /// Default retention of old versions; `None` keeps them forever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history_retention: Option<HistoryRetention>,
     /// First public key of the admission service.
     pub stamp_key: StampKey,
-    /// What can authenticate a person besides a stamp, and who is one.
+    /// Authentication settings other than stamps, and the rules for who counts as a person.
     #[serde(default)]
     pub identity: Identity,
     /// Which other Kubernetes namespaces may declare which paths.
@@ -128,17 +136,17 @@ pub struct InitialiseRequest {
     pub delegations: Delegations,
 }
 
-/// What governs the cluster as a whole, and what its object has asked for.
+/// The cluster-wide governance in effect, and any change that the `ConfmanCluster` has requested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterGovernanceStatus {
-    /// What is in force.
+    /// The governance in effect.
     pub governance: ClusterGovernance,
-    /// Digest of the stamp that the object was last changed by; none while the cluster is as at bootstrap.
+    /// Digest of the stamp of the object's last change; `None` if nothing has changed since bootstrap.
     pub governance_stamp: Option<Digest>,
-    /// What it has asked for, and that waits for others to agree.
+    /// A requested change that awaits approval.
     pub pending: Option<PendingGovernance>,
-    /// The cluster version; nodes of version 0.1 leave it out.
+    /// The cluster version. Nodes of version 0.1 omit it.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
 }
@@ -150,84 +158,86 @@ const fn first_version() -> u16 {
 /// Raft role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub enum MemberRole {
-    /// Serves writes.
+    /// Accepts writes and replicates the log.
     Leader,
-    /// Votes.
+    /// Replicates the leader's log, and votes.
     Follower,
-    /// Stands for election.
+    /// Is campaigning to become leader.
     Candidate,
-    /// Receives the log, does not vote.
+    /// Replicates the log, but does not vote.
     Learner,
-    /// Known to the membership; this node does not know more.
+    /// A member whose role the responding node does not know.
     Unknown,
 }
 
-/// How one node sees the cluster.
+/// One node's own status and its view of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
-    /// Random identity on the node's volume, decimal text (a u64 does not fit JSON numbers).
+    /// The random ID stored on the node's volume, in decimal, because a `u64` does not fit a JSON number.
     pub node_id: String,
-    /// None before bootstrap.
+    /// The cluster's ID; `None` before bootstrap.
     pub cluster_id: Option<ClusterId>,
-    /// Version of the program.
+    /// Version of the node's binary.
     pub version: String,
     /// This node's role.
     pub role: MemberRole,
-    /// Current term.
+    /// The current Raft term.
     pub term: u64,
-    /// Node id of the leader, where known.
+    /// Node ID of the leader, if known.
     pub leader: Option<String>,
     /// Index of the last log entry.
     pub last_log_index: u64,
-    /// Its term: of several logs that are left, the one with the highest term, then the highest index, goes furthest.
+    /// Term of the last log entry. Among surviving logs, the most up-to-date has the highest term, then the highest
+    /// index.
     #[serde(default)]
     pub last_log_term: u64,
     /// Index of the last applied entry.
     pub last_applied_index: u64,
-    /// The members; on the leader with their matched indexes.
+    /// The cluster's members. Only the leader reports their matched indexes.
     pub members: Vec<MemberStatus>,
-    /// What this node knows of backups.
+    /// The backup results that this node has seen.
     #[serde(default)]
     pub backup: BackupStatus,
-    /// Name of the key that it seals secrets with; none without a usable one.
+    /// Name of the key that the node encrypts secrets with; `None` if it has no usable key.
     #[serde(default)]
     pub sealing_key: Option<String>,
 }
 
-/// What a node knows of backups since its start: the leader takes them by a schedule, any node on demand.
+/// The backup results that a node has seen since it started. The leader takes scheduled backups; any node takes one on
+/// demand.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupStatus {
-    /// When the newest complete one was begun.
+    /// Start time of the newest complete backup.
     pub last_at: Option<Timestamp>,
-    /// The last one that failed.
+    /// The last backup that failed.
     pub failed: Option<FailedBackup>,
     /// Why old or incomplete backups could not be deleted; cleared when pruning next succeeds on this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prune_failed: Option<FailedBackup>,
 }
 
-/// A backup that was not taken, or not deleted.
+/// A failure to take or delete a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FailedBackup {
-    /// When.
+    /// Time of the failure.
     pub at: Timestamp,
-    /// Why.
+    /// The error message.
     pub error: String,
 }
 
-/// One member as the asked node sees it.
+/// One member, as the responding node sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberStatus {
-    /// Node id.
+    /// The member's node ID, in decimal.
     pub node_id: String,
     /// Peer address, `host:port`; its first label is the pod's name.
     pub address: String,
-    /// Role, as far as known.
+    /// The member's Raft role, as far as the responding node knows.
     pub role: MemberRole,
-    /// Highest index known to be on its disk; leader only.
+    /// Highest log index known to be on the member's disk. Only the leader reports it.
     pub matched_index: Option<u64>,
 }

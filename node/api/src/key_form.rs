@@ -1,12 +1,12 @@
-//! The form of an API key, checked before anything is computed from it.
+//! A cheap syntax check for API keys, which runs before anything is computed from a key.
 
 use crate::limits;
 
 /// Bytes of randomness in a key.
 pub const RANDOM_BYTES: usize = 32;
 
-/// Whether `text` is `confman_ENVIRONMENT_RANDOM`, both words of letters, digits and dashes, the second at least
-/// [`RANDOM_BYTES`] long.
+/// Returns `true` if `text` is `confman_ENVIRONMENT_RANDOM`, where both parts consist of letters, digits and dashes,
+/// and the second has at least [`RANDOM_BYTES`] characters.
 pub fn is_well_formed(text: &str) -> bool {
     let Some((environment, random)) = text.strip_prefix("confman_").and_then(|rest| rest.split_once('_')) else {
         return false;

@@ -1,4 +1,10 @@
-//! The HTTP contract of a Confman node: routes, bodies, problems, limits, and (feature `client`) a typed client.
+//! The HTTP API of a Confman node, shared by the server and its callers.
+//!
+//! [`routes`] is the route table, from which [`openapi`] generates the API document. [`problem`] defines the error
+//! responses and [`limits`] the limits. Most other modules hold the request and response bodies of one resource. The
+//! `client` feature adds typed clients, and `listen` the listening sockets.
+
+#![warn(missing_docs)]
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -40,10 +46,10 @@ pub mod webhook;
 pub mod whoami;
 pub mod yaml;
 
-// What operator and admission share with the state machine: one canonical form, one message that is signed.
+// Re-exported so that the operator and admission canonicalize and sign exactly as the state machine does.
 pub use confman_core::{
     access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, safeguards, schema_text,
     stamp, text, value, warning,
 };
-// Every program tells errors in the same way.
+// Re-exported so that every binary formats error chains in the same way.
 pub use confman_core::causes;

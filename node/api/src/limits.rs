@@ -1,4 +1,4 @@
-//! Every limit of the HTTP interface in one table: checked by the node, printed in the docs.
+//! All limits of the HTTP API in one table. The node enforces them, and the docs and the `OpenAPI` document list them.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -9,26 +9,26 @@ use confman_core::publish_request::RequestSpec;
 use confman_core::schema::MAX_SCHEMA_BYTES_V2;
 use confman_core::value::ConfigValue;
 
-/// One limit.
+/// A named limit of the HTTP API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
-    /// Stable name, as problems name it.
+    /// The stable name that problems and the docs use.
     pub name: &'static str,
-    /// Its value.
+    /// The limit, in `unit`.
     pub value: usize,
-    /// Unit of the value.
+    /// Unit of the value, such as `bytes` or `ms`.
     pub unit: &'static str,
-    /// What it bounds.
+    /// The description shown in the docs.
     pub about: &'static str,
 }
 
 impl Limit {
-    /// `1048576 bytes`, as problems print it.
+    /// Formats the limit as problems show it, such as `1048576 bytes`.
     pub fn text(&self) -> String {
         format!("{} {}", self.value, self.unit)
     }
 
-    /// The value of a limit in `ms`.
+    /// Returns the value as a duration. Only meaningful if the unit is `ms`.
     pub const fn duration(&self) -> Duration {
         Duration::from_millis(self.value as u64)
     }
@@ -40,7 +40,7 @@ macro_rules! limits {
             name: $name, value: $value, unit: $unit, about: $about,
         };)+
 
-        /// The table.
+        /// All limits, in the order of the docs.
         pub const ALL: &[Limit] = &[$($constant,)+];
     };
 }
@@ -52,13 +52,13 @@ limits! {
     VALUE = "value", ConfigValue::MAX_BYTES, "bytes", "Largest value in canonical form.";
     REQUEST_KEYS = "request-keys", RequestSpec::MAX_KEYS, "keys", "Most keys of a publish request.";
     REQUEST_BYTES = "request-bytes", RequestSpec::MAX_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
-    DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that inherit from one whose values are changed.";
+    DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that may inherit from a namespace whose values are changed.";
     VALIDATION_TIME = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
-    RESTORE_WALK = "restore-walk", 100_000, "events", "Most audit events of a namespace and its descendants after the time that it is restored to.";
+    RESTORE_WALK = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
-    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight, half of them for one principal if it is alone: 1/64 of `--memory-limit`. Others wait up to 10 seconds.";
+    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight: 1/64 of `--memory-limit`. A single principal may use up to half. Other requests wait up to 10 seconds.";
     BODY_TIME = "body-time", 30_000, "ms", "Timeout for receiving a request body.";
     HEADER = "header", 16 * 1024, "bytes", "Largest header of a request, all lines together.";
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";
@@ -67,12 +67,12 @@ limits! {
     LEADER_WAIT = "leader-wait", 3_000, "ms", "How long a write or a linearizable read waits for a leader.";
     WRITE_TIME = "write-time", 10_000, "ms", "How long a write waits for its commit before its outcome is unknown.";
     INDEX_WAIT = "index-wait", 10_000, "ms", "How long a read with `consistency=index=N` waits for N.";
-    CONNECTIONS = "connections", 4_096, "connections", "Most open connections per port, excluding those that carry a watch (`--max-connections`). An address that is not a proxy may have as many as it leaves free, half if it is alone.";
-    REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. As many again may be in a long wait, half of them from one address.";
+    CONNECTIONS = "connections", 4_096, "connections", "Most open connections per port, excluding those that carry a watch (`--max-connections`). An address that is not a proxy may hold as many as remain free, so at most half.";
+    REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. The same number may also be in a long wait, at most half of them from one address.";
     STREAMS = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
-    LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, on top of the time for one request.";
+    LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout.";
     WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`); 16 per MiB if the memory limit is under 1 GiB.";
-    WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most of them for one principal: three quarters (`--max-watches-per-principal`).";
+    WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most streams and long polls of one principal: three quarters of `watches` (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
     HEARTBEAT = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";
     STANDSTILL = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
@@ -81,7 +81,7 @@ limits! {
     PAGE_DEFAULT = "page-default", 100, "items", "Default page size.";
     VIEW = "view", 10_000, "keys", "Most keys of an effective view in a format other than JSON; those are not paginated.";
     PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap` (the Kubernetes limit).";
-    VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values of such a view.";
+    VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values in an effective view in a format other than JSON.";
     SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
     REQUESTS_LOOKED_AT = "requests-looked-at", 1_000, "requests",
         "Most publish requests scanned for one page of their list.";
@@ -92,9 +92,9 @@ limits! {
     AUDIT_WALKS = "audit-walks", 4, "walks", "Concurrent audit exports and verifications per node; others wait.";
     AUDIT_LINE = "audit-line", 1024 * 1024, "bytes", "Longest line of an audit export that is verified.";
     IMPORT_FILE = "import-file", 2 * 1024 * 1024, "bytes", "Largest file that `kubectl confman import` or `POST /parse` reads.";
-    IMPORT_DEPTH = "import-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of such a file.";
-    IMPORT_VALUES = "import-values", 200_000, "values", "Most values in such a file, nested ones included.";
-    IMPORT_ALIASES = "import-aliases", 4 * 1024 * 1024, "bytes", "Most bytes that its YAML anchors and aliases copy; each value counts 32 besides its text.";
+    IMPORT_DEPTH = "import-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of an imported file.";
+    IMPORT_VALUES = "import-values", 200_000, "values", "Most values in an imported file, nested ones included.";
+    IMPORT_ALIASES = "import-aliases", 4 * 1024 * 1024, "bytes", "Most bytes that the YAML anchors and aliases of an imported file copy; each value counts as 32 bytes plus its text.";
     PARSES = "parses", 2, "files", "Files that a node parses at once; others wait up to 3 seconds.";
     API_KEY = "api-key", 256, "bytes", "Longest API key.";
     API_KEYS = "api-keys", 10_000, "keys", "Most API keys that a node loads from files.";
@@ -106,7 +106,7 @@ limits! {
     MEMBERS = "members", 7, "members", "Most members of a cluster.";
 }
 
-/// The table as Markdown, for the docs.
+/// Renders all limits as a Markdown table for the docs.
 ///
 /// # Panics
 /// Never: writing to a string does not fail.

@@ -1,4 +1,4 @@
-//! Listening sockets of the node, the operator and admission.
+//! Opens the dual-stack listening sockets of the node, the operator and admission.
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 
-/// Room for all pods of a large Deployment at once. The kernel lowers it to `net.core.somaxconn`.
+/// Large enough for all pods of a big Deployment to connect at once. The kernel caps it at `net.core.somaxconn`.
 const BACKLOG: i32 = 16_384;
 
 /// Listens on `address`. As in Kubernetes' own components, `0.0.0.0` and `[::]` both mean every address of both families, or of

@@ -1,4 +1,4 @@
-//! Pages of lists.
+//! Cursor-based pagination, shared by all list routes.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -8,12 +8,12 @@ use utoipa::ToSchema;
 pub struct Page<T> {
     /// The items of this page.
     pub items: Vec<T>,
-    /// How to go on.
+    /// How to fetch the next page.
     pub pagination: Pagination,
 }
 
 impl<T> Page<T> {
-    /// A page of at most `limit` items; `next_cursor` where more are left.
+    /// Creates a page of at most `limit` items. `next_cursor` is `Some` if more items follow.
     pub fn new(items: Vec<T>, limit: usize, next_cursor: Option<String>) -> Self {
         Self {
             items,
@@ -25,7 +25,7 @@ impl<T> Page<T> {
         }
     }
 
-    /// The next page, as long as this one; none behind the last.
+    /// Returns the parameters for the next page, with the same limit, or `None` if this is the last page.
     pub fn next_page(&self) -> Option<Paging> {
         let cursor = self.pagination.next_cursor.clone()?;
         Some(Paging {
@@ -35,12 +35,12 @@ impl<T> Page<T> {
     }
 }
 
-/// Which page of a list is asked for; by default the first, as long as nodes make pages.
+/// Selects a page of a list. The default is the first page, with the node's default size.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Paging {
-    /// Most items on it: 1 to the limit `page`. None: the limit `page-default`.
+    /// Maximum number of items, from 1 to the limit `page`. `None` uses the limit `page-default`.
     pub limit: Option<usize>,
-    /// `nextCursor` of the page before, of otherwise the same query.
+    /// `nextCursor` of the previous page. The rest of the query must be unchanged.
     pub cursor: Option<String>,
 }
 
@@ -48,11 +48,11 @@ pub struct Paging {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Pagination {
-    /// Most items on a page, as asked for.
+    /// The requested maximum number of items per page.
     pub limit: usize,
     /// Whether there is a next page.
     pub has_more: bool,
-    /// Pass as `cursor` with otherwise the same query; opaque.
+    /// Opaque cursor of the next page: pass it as `cursor`, with the rest of the query unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }

@@ -1,4 +1,5 @@
-//! Config namespaces as readers see them and admins write them.
+//! Request and response types of `/api/v1/namespaces`: a config namespace's own and effective settings, and their
+//! parts.
 
 pub mod settings;
 
@@ -25,79 +26,80 @@ use crate::warning_schema::WarningSchema;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceView {
-    /// Its path.
+    /// Path of the namespace, such as `/teams/payments`.
     #[schema(value_type = String)]
     pub path: NamespacePath,
-    /// What is set at it, as it is written with PUT.
+    /// The namespace's own settings, in the form that PUT accepts.
     #[schema(value_type = NamespaceSettingsSchema)]
     pub settings: NamespaceSettings,
-    /// The `ConfigNamespace` object that manages it; absent for one managed over HTTP.
+    /// The `ConfigNamespace` object that manages the namespace; absent if it is managed over HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub managed_by: Option<Claim>,
-    /// Log index of its last change: its entity tag.
+    /// Log index of the namespace's last change; also its entity tag.
     pub revision: u64,
-    /// The last request for looser settings, open or refused; absent once the settings have changed since.
+    /// ID of the last request to loosen the settings, whether open or rejected; absent if the settings have changed
+    /// since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub governance_request: Option<RequestId>,
-    /// When it was created.
+    /// Time at which the namespace was created.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// Who created it.
+    /// The principal that created the namespace.
     #[schema(value_type = String)]
     pub created_by: Principal,
-    /// When it changed last.
+    /// Time of the last change.
     #[schema(value_type = String, format = DateTime)]
     pub updated_at: Timestamp,
-    /// Who changed it last.
+    /// The principal that made the last change.
     #[schema(value_type = String)]
     pub updated_by: Principal,
-    /// What applies there, with its ancestors' settings. Absent from nodes of version 0.1.
+    /// The settings in effect, including those inherited from ancestors. Nodes of version 0.1 omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<EffectiveSettingsView>,
 }
 
-/// What applies in a namespace, with its ancestors' settings.
+/// The settings in effect in a namespace, including those inherited from its ancestors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EffectiveSettingsView {
     /// The strictest workflow of the namespace and its ancestors. `channels` is always set.
     #[schema(value_type = WorkflowSchema)]
     pub workflow: Workflow,
-    /// The ancestors whose values, roles and schemas it inherits, nearest first.
+    /// The ancestors whose values, roles and schemas the namespace inherits, nearest first.
     #[schema(value_type = Vec<String>)]
     pub inherits_from: Vec<NamespacePath>,
-    /// The freeze in force now, its own or an ancestor's.
+    /// The freeze now in effect, whether the namespace's own or an ancestor's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub freeze: Option<FreezeView>,
-    /// Whether its approvals and freezes also apply to the values that it inherits: `workflow.protectInherited`, or the cluster's
-    /// default. Absent before cluster version 3.
+    /// Whether the namespace's approvals and freezes also apply to the values that it inherits:
+    /// `workflow.protectInherited`, or the cluster's default. Absent before cluster version 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
 }
 
-/// A freeze in force.
+/// A change freeze that is in effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FreezeView {
-    /// The namespace that sets it.
+    /// The namespace that sets the freeze.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// When it started, if that was set.
+    /// Start of the freeze, if one was set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub from: Option<Timestamp>,
-    /// When it ends; absent if it lasts until it is lifted.
+    /// End of the freeze; absent if it lasts until it is lifted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub until: Option<Timestamp>,
-    /// Why.
+    /// Reason for the freeze.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
 
 impl FreezeView {
-    /// The freeze of the first namespace of `lineage` at `time`, if there is one.
+    /// Returns the freeze in effect at `time`, if any. `lineage` is the namespace and its ancestors, nearest first.
     pub fn at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<Self> {
         freeze_at(lineage, time).map(|(path, freeze)| Self {
             namespace: path.clone(),
@@ -109,7 +111,8 @@ impl FreezeView {
 }
 
 impl NamespaceView {
-    /// The view of `namespace` with its effective settings at `now`; `lineage` is the namespace and its ancestors, nearest first.
+    /// Builds the view of `namespace` with its effective settings at `now`. `lineage` is the namespace and its
+    /// ancestors, nearest first.
     pub fn with_effective_settings(
         namespace: &ConfigNamespace,
         lineage: &[Arc<ConfigNamespace>],
@@ -141,7 +144,7 @@ impl NamespaceView {
         self
     }
 
-    /// The view of `namespace`.
+    /// Builds the view of `namespace`, without effective settings.
     pub fn of(namespace: &ConfigNamespace) -> Self {
         let ConfigNamespace {
             path,
@@ -170,20 +173,20 @@ impl NamespaceView {
     }
 }
 
-/// A new namespace.
+/// Request to create a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct CreateNamespaceBody {
-    /// Its path.
+    /// Path of the new namespace, such as `/teams/payments`.
     #[schema(value_type = String)]
     pub path: NamespacePath,
-    /// What is set at it.
+    /// The namespace's initial settings.
     #[schema(value_type = NamespaceSettingsSchema)]
     pub settings: NamespaceSettings,
 }
 
-/// The part `:roles` of a namespace.
+/// The `:roles` part of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -193,60 +196,61 @@ pub struct RolesView {
     pub roles: RoleAssignments,
 }
 
-/// The part `:schema` of a namespace.
+/// The `:schema` part of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct SchemaBindingView {
-    /// What it binds; none: whatever its ancestors ask for.
+    /// The namespace's own schema binding. If `null`, only the ancestors' schemas apply.
     #[schema(value_type = Option<SchemaBindingSchema>)]
     pub schema: Option<SchemaBinding>,
 }
 
-/// The part `:workflow` of a namespace.
+/// The `:workflow` part of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct WorkflowView {
-    /// Its own rules; none: the floor of its ancestors.
+    /// The namespace's own workflow. If `null`, only the ancestors' workflow applies.
     #[schema(value_type = Option<WorkflowSchema>)]
     pub workflow: Option<Workflow>,
 }
 
-/// The part `:freeze` of a namespace.
+/// The `:freeze` part of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct FreezeSettingView {
-    /// Its own freeze; `null` lifts it. Required, so that an empty body neither lifts one nor seems to set one.
+    /// The namespace's own freeze; `null` lifts it. Required, so that an empty body neither lifts a freeze nor appears
+    /// to set one.
     #[serde(deserialize_with = "Option::deserialize")]
     #[schema(value_type = Option<FreezeSchema>, required = true)]
     pub freeze: Option<Freeze>,
 }
 
-/// A namespace that was written.
+/// The result of creating or updating a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceWrittenView {
-    /// Its path.
+    /// Path of the namespace.
     #[schema(value_type = String)]
     pub path: NamespacePath,
-    /// Log index of its last change.
+    /// Log index of the namespace's last change.
     pub revision: u64,
-    /// The encrypted keys whose values were stored in plain text before the schema said so.
+    /// Warnings about keys that the schema now marks as encrypted, but whose values were stored earlier in plain text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 
-/// A change of governance that waits for others: the old settings stay in force until they agree.
+/// A governance change that awaits approval. The previous settings stay in effect until then.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingView {
-    /// The namespace.
+    /// The namespace whose governance would change.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The publish request that they decide.
+    /// ID of the publish request that needs approval.
     #[schema(value_type = String)]
     pub request_id: RequestId,
 }

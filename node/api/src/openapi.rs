@@ -1,4 +1,5 @@
-//! The description (`OpenAPI` 3.1) of the public port, generated from the route table and the bodies; committed as `openapi.json`.
+//! Generates the `OpenAPI` 3.1 document of the public port from the route table and the body types. The result is
+//! committed as `openapi.json`.
 
 mod components;
 mod headers;
@@ -20,15 +21,15 @@ use crate::problem::ProblemType;
 use crate::routes::operation::Body;
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
-/// Name of the security scheme of keys; the one of tokens is `bearer`, and client certificates need none in a request.
+/// Security scheme of API keys. Client certificates have no scheme, because they are not part of a request.
 const API_KEY_SCHEME: &str = "apiKey";
 const BEARER_SCHEME: &str = "bearer";
 const BASIC_SCHEME: &str = "basic";
 
-/// The document as JSON text with a newline at its end, exactly as committed.
+/// Returns the document as JSON with a trailing newline, exactly as committed.
 ///
 /// # Panics
-/// Never: the document has text keys only.
+/// Never: the document has only string keys.
 pub fn document() -> String {
     let mut text = openapi()
         .to_pretty_json()
@@ -57,7 +58,7 @@ fn openapi() -> OpenApi {
 
 fn description() -> String {
     let mut text = String::from(
-        "A governed, hierarchical configuration store. Values are published by reviewed requests and read here.\n\n\
+        "A governed, hierarchical configuration store. Changes are published through reviewed requests, and applications read the published values.\n\n\
          `/api/config` and `/api/admin`, and the paths below them, redirect (308) to the same path under `/api/v1`.\n\n\
          Every error is a problem (RFC 9457). Its `type` is one of:\n\n| Type | Status | Title |\n|---|---|---|\n",
     );
@@ -87,10 +88,10 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     for part in route.pattern.split('{').skip(1) {
         let name = part.split('}').next().unwrap_or("");
         let about = if name.starts_with('*') {
-            "a config namespace like `teams/payments`, or what is named in one; `%2F` stands for a slash. \
+            "a config namespace such as `teams/payments`, or an item in one; `%2F` stands for a slash. \
              Percent-encode a key, and append `:key` if it ends with `:meta`, `:diff` or `:key`"
         } else {
-            "one segment"
+            "a single path segment"
         };
         builder = builder.parameter(parameter(name.trim_start_matches('*'), ParameterIn::Path, about));
     }

@@ -1,50 +1,50 @@
-//! A configuration file, parsed into the keys of a change set.
+//! Response types of `POST /api/v1/parse`, which turns a configuration file into the changes of a change set.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::change_set::KeyChangeBody;
 
-/// What a file holds.
+/// The result of parsing a configuration file.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ParsedView {
-    /// The format that it was read in; absent if it could not be read.
+    /// The format that the file was parsed as; absent if it could not be parsed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "yaml")]
     pub format: Option<String>,
-    /// The `changes` of a change set, by key. Empty if a message is an error.
+    /// The `changes` of a change set, sorted by key. Empty if any message is an error.
     pub changes: Vec<KeyChangeBody>,
     /// Notes, warnings and errors, in this order.
     pub messages: Vec<ParseMessageView>,
 }
 
-/// Something that is wrong, ambiguous or lost in a file.
+/// A message about content of the file that is invalid, ambiguous or would be lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParseMessageView {
     /// `note`, `warning` or `error`.
     #[schema(example = "warning")]
     pub severity: String,
-    /// The line, from 1.
+    /// Line number, starting at 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub line: Option<usize>,
-    /// The key or member.
+    /// The key or nested member that the message is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// What was found.
+    /// Human-readable description.
     pub text: String,
-    /// Query parameters; each one settles it.
+    /// Query parameters, any one of which resolves the message.
     pub options: Vec<ParseOptionView>,
 }
 
-/// A query parameter that settles a message.
+/// A query parameter that resolves a parse message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParseOptionView {
-    /// Its name.
+    /// Name of the parameter.
     #[schema(example = "numbers")]
     pub name: String,
-    /// Its value; absent if the user has to choose one.
+    /// The value to use; absent if the user has to choose one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// What it does.
+    /// The effect of setting the parameter.
     pub description: String,
 }

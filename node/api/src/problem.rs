@@ -1,4 +1,4 @@
-//! Problems: every answer that is no success, as RFC 9457 `application/problem+json` with a stable type.
+//! Error responses. Every failure is an RFC 9457 `application/problem+json` document with a stable type.
 
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
@@ -22,25 +22,25 @@ macro_rules! problem_types {
         }
 
         impl ProblemType {
-            /// Every type.
+            /// All problem types, in declaration order.
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
-            /// Last segment of the URI.
+            /// Returns the last segment of the type's URI.
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name,)+ }
             }
 
-            /// The whole URI.
+            /// Returns the type's full URI.
             pub const fn uri(self) -> &'static str {
                 match self { $(Self::$variant => concat!("https://confman.io/problems/", $name),)+ }
             }
 
-            /// HTTP status.
+            /// Returns the HTTP status code.
             pub const fn status(self) -> u16 {
                 match self { $(Self::$variant => $status,)+ }
             }
 
-            /// Title: the same for every occurrence.
+            /// Returns the title, which is the same for every occurrence.
             pub const fn title(self) -> &'static str {
                 match self { $(Self::$variant => $title,)+ }
             }
@@ -49,78 +49,78 @@ macro_rules! problem_types {
 }
 
 problem_types! {
-    /// The path names no valid namespace, key or id.
+    /// The path is not a valid namespace, key or ID.
     InvalidPath = "invalid-path", 400, "The path is not valid";
-    /// The body is not what the route takes.
+    /// The request body is malformed or not valid for the route.
     InvalidBody = "invalid-body", 400, "The body is not valid";
     /// A query parameter or header is not valid.
     InvalidParameter = "invalid-parameter", 400, "A parameter is not valid";
-    /// No credentials, or wrong ones.
+    /// Credentials are missing or not valid.
     Unauthorized = "unauthorized", 401, "Credentials are missing or not valid";
-    /// The caller may not do this.
+    /// The caller lacks permission.
     Forbidden = "forbidden", 403, "Permission denied";
     /// The requester cannot review their own change.
     SelfApproval = "self-approval", 403, "Self-approval is not allowed";
-    /// A stamp does not prove what it should.
+    /// A stamp is not valid for this action.
     InvalidStamp = "invalid-stamp", 403, "The stamp is not valid";
-    /// No such thing, or the caller may not know of it.
+    /// The resource does not exist, or the caller may not read it.
     NotFound = "not-found", 404, "Not found";
-    /// The route exists, the method does not.
+    /// The route does not support this method.
     MethodNotAllowed = "method-not-allowed", 405, "Method not allowed";
     /// None of the accepted media types can be produced.
     NotAcceptable = "not-acceptable", 406, "No acceptable representation";
     /// The request did not arrive in time.
     RequestTimeout = "request-timeout", 408, "Request timeout";
-    /// The state does not allow it.
+    /// The current state does not allow the request.
     Conflict = "conflict", 409, "The request conflicts with the current state";
-    /// Direct writes are off here; submit a publish request.
+    /// The namespace does not allow direct writes; submit a publish request.
     ApprovalRequired = "approval-required", 409, "Approval is required";
-    /// The reviewed content is not the requested one.
+    /// The reviewed digest differs from the digest of the request.
     DigestMismatch = "digest-mismatch", 409, "The reviewed digest does not match";
-    /// An object in Kubernetes declares it; change it there.
+    /// A Kubernetes object manages the resource; change that object instead.
     ManagedByKubernetes = "managed-by-kubernetes", 409, "The resource is managed by Kubernetes";
-    /// The live version moved since the request was made.
+    /// The live version has changed since the request was submitted.
     Superseded = "superseded", 409, "The request was superseded";
-    /// `If-Match` did not hold.
+    /// The precondition, such as `If-Match`, was not met.
     PreconditionFailed = "precondition-failed", 412, "Precondition failed";
-    /// Larger than a limit.
+    /// A size limit was exceeded.
     TooLarge = "too-large", 413, "A size limit was exceeded";
-    /// The body's media type is not taken.
+    /// The route does not accept the body's media type.
     UnsupportedMediaType = "unsupported-media-type", 415, "The media type is not supported";
-    /// The `Idempotency-Key` named another write before.
+    /// The `Idempotency-Key` was already used for a different write.
     IdempotencyKeyReused = "idempotency-key-reused", 409, "The idempotency key was used for a different request";
-    /// Understood, but against the rules for content.
+    /// The request is well-formed, but its content violates a schema or another rule.
     ValidationFailed = "validation-failed", 422, "Validation failed";
-    /// The caller does too much at once, or too often.
+    /// The caller sends too many requests, at once or over time.
     RateLimited = "rate-limited", 429, "Too many requests";
     /// The request's header is too large.
     HeaderTooLarge = "header-too-large", 431, "The header is too large";
-    /// A fault of the node.
+    /// An internal error of the node.
     Internal = "internal", 500, "Internal server error";
-    /// The keys of the token's issuer cannot be fetched now; the token may be good.
+    /// The signing keys of the token's issuer cannot be fetched right now; the token may be valid.
     IssuerUnavailable = "issuer-unavailable", 503, "The issuer of the token cannot be reached";
-    /// No leader within the time a request may wait; nothing was written.
+    /// No leader was available before the request's deadline; nothing was written.
     NoLeader = "no-leader", 503, "The cluster has no leader";
     /// The cluster is not bootstrapped.
     NotInitialised = "not-initialised", 503, "The cluster is not initialised";
     /// Too many requests at once; nothing was written.
     Overloaded = "overloaded", 503, "The node is overloaded";
-    /// What this node has is older than the read allows.
+    /// The node's state is older than the read allows.
     TooStale = "too-stale", 503, "The state of this node is stale";
-    /// The fate of a write is unknown; ask or repeat with the same id.
+    /// The write may or may not have been applied; check, or retry with the same ID.
     OutcomeUnknown = "outcome-unknown", 504, "The outcome is not known";
     /// The volume is (almost) full; nothing was written.
     StorageFull = "storage-full", 507, "The storage is full";
 }
 
 impl ProblemType {
-    /// The type with this URI.
+    /// Returns the type with this URI, or `None` if it is unknown.
     pub fn from_uri(uri: &str) -> Option<Self> {
         let name = uri.strip_prefix(TYPE_PREFIX)?;
         Self::ALL.iter().copied().find(|candidate| candidate.name() == name)
     }
 
-    /// The type that a refusal of the state machine is answered with.
+    /// Maps a rejection by the state machine to its problem type.
     pub const fn of(rejection: &Rejection) -> Self {
         match rejection {
             Rejection::ClusterNotInitialised => Self::NotInitialised,
@@ -175,50 +175,50 @@ impl ProblemType {
     }
 }
 
-/// One problem. Members beyond RFC 9457 are documented at their fields.
+/// An error response, as defined by RFC 9457, with additional members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Problem {
-    /// Stable URI; see [`ProblemType`].
+    /// Stable URI of the problem type: `https://confman.io/problems/NAME`.
     #[serde(rename = "type")]
     pub type_uri: String,
-    /// The same for every occurrence of the type.
+    /// Short summary, which is the same for every occurrence of the type.
     pub title: String,
-    /// HTTP status.
+    /// The HTTP status code.
     pub status: u16,
-    /// What is wrong this time, and what to do.
+    /// What went wrong in this occurrence, and how to fix it.
     pub detail: String,
     /// Path of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
-    /// W3C trace id of the request, to be found in the logs.
+    /// W3C trace ID of the request, for finding it in the logs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace_id: Option<String>,
-    /// Field, parameter, header or path part that is wrong.
+    /// The invalid field, parameter, header or part of the path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
-    /// The limit that was exceeded, or the shape that is required.
+    /// The limit that was exceeded, or the required format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// What the content breaks, each with its JSON pointer and keyword.
+    /// The schema violations, each with its JSON pointer and keyword.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Object>)]
     pub violations: Vec<Violation>,
-    /// The warnings that `workflow.warnings: deny` refuses.
+    /// The warnings that caused the rejection under `workflow.warnings: deny`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
-    /// Seconds after which another try makes sense; also the header `Retry-After`.
+    /// Seconds to wait before retrying; also sent in the `Retry-After` header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after: Option<u64>,
-    /// The state machine's refusal, where it was one.
+    /// The structured rejection, if the state machine rejected the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub rejection: Option<Box<Rejection>>,
 }
 
 impl Problem {
-    /// A problem of this type.
+    /// Creates a problem of type `kind`, with no optional members.
     pub fn new(kind: ProblemType, detail: impl Into<String>) -> Self {
         Self {
             type_uri: kind.uri().to_owned(),
@@ -236,7 +236,7 @@ impl Problem {
         }
     }
 
-    /// The answer to a refused command.
+    /// Creates the response to a command that the state machine rejected.
     pub fn from_rejection(rejection: Rejection) -> Self {
         let mut problem = Self::new(ProblemType::of(&rejection), rejection.to_string());
         if let Rejection::InvalidField { field, .. } | Rejection::BelowFloor { field, .. } = &rejection {
@@ -255,28 +255,28 @@ impl Problem {
         problem
     }
 
-    /// Names what is wrong.
+    /// Sets the invalid field, parameter or header.
     #[must_use]
     pub fn field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
-    /// Names the limit or shape.
+    /// Sets the exceeded limit or the required format.
     #[must_use]
     pub fn limit(mut self, limit: impl Into<String>) -> Self {
         self.limit = Some(limit.into());
         self
     }
 
-    /// Says after how many seconds to try again.
+    /// Sets the number of seconds to wait before retrying.
     #[must_use]
     pub fn retry_after(mut self, seconds: u64) -> Self {
         self.retry_after = Some(seconds);
         self
     }
 
-    /// Its type; none for a type that this version does not know.
+    /// Returns the problem's type, or `None` if this version does not know it.
     pub fn kind(&self) -> Option<ProblemType> {
         ProblemType::from_uri(&self.type_uri)
     }
@@ -298,7 +298,7 @@ mod tests {
         }
     }
 
-    /// Where the URIs lead to.
+    /// The problem URIs link to these pages.
     #[test]
     fn every_problem_type_has_matching_docs_page() {
         let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/problems");

@@ -1,4 +1,5 @@
-//! What the operator puts into `ConfigMap`s: the published values of a namespace, as files.
+//! Types of the internal routes from which the operator reads projections (published values rendered as `ConfigMap`
+//! files), recent publications and namespace status.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,7 @@ use crate::publish_request::ObjectView;
 pub use crate::compat::projection::*;
 pub use confman_core::proposal::FailedRollout;
 
-/// The form of a projection.
+/// The file format of a projection.
 #[derive(
     Clone,
     Copy,
@@ -34,13 +35,13 @@ pub use confman_core::proposal::FailedRollout;
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum ProjectionFormat {
-    /// One file a key.
+    /// One file per key.
     Keys,
-    /// `config.json`: one object.
+    /// `config.json`: all keys in one object.
     Json,
-    /// `config.yaml`: the same as YAML.
+    /// `config.yaml`: all keys in one mapping.
     Yaml,
-    /// `config.env`: one variable a key.
+    /// `config.env`: one variable per key, quoted for a POSIX shell.
     Dotenv,
     /// `config.env` for `docker --env-file` and kustomize.
     #[serde(rename = "dotenv-docker")]
@@ -53,22 +54,23 @@ pub enum ProjectionFormat {
 }
 
 impl ProjectionFormat {
-    /// Every format.
+    /// All formats, in declaration order.
     pub const ALL: [Self; 7] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// As on the wire and in objects.
+    /// Returns the name used in query strings and Kubernetes objects.
     pub const fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
-    /// The format with this name.
+    /// Parses a format's name, or returns `None` if it is unknown.
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|format| format.name() == text)
     }
 }
 
-/// The label of a namespace that lists the formats it is projected in, separated by commas: with the keys that it inherits
-/// (`effective`), or without. Nodes warn about changes that one of these cannot render.
+/// Returns the name of the namespace label that lists its projected formats, comma-separated. There is one label for
+/// projections with inherited keys (`effective`) and one for those without. Nodes warn about changes that a listed
+/// format cannot render.
 pub const fn formats_label(effective: bool) -> &'static str {
     if effective {
         "confman.io/effective-projections"
@@ -77,14 +79,14 @@ pub const fn formats_label(effective: bool) -> &'static str {
     }
 }
 
-/// Which projection is asked for.
+/// The query parameters that select a projection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProjectionQuery {
-    /// The namespace.
+    /// The projected namespace.
     pub namespace: NamespacePath,
-    /// The form.
+    /// The file format to render.
     pub format: ProjectionFormat,
-    /// Whether values show through that the namespace inherits.
+    /// Whether to include inherited values.
     pub effective: bool,
 }
 
@@ -92,13 +94,13 @@ pub struct ProjectionQuery {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Projection {
-    /// Log index that the files are as new as, at least.
+    /// The files reflect the log at least up to this index.
     pub index: u64,
-    /// Files of text, by name.
+    /// Text files, by name.
     pub data: BTreeMap<String, String>,
-    /// Other files, by name, in base64.
+    /// Binary files in base64, by name.
     pub binary_data: BTreeMap<String, String>,
-    /// How many keys are left out because they are sensitive or encrypted.
+    /// Number of keys that are omitted because they are sensitive or encrypted.
     pub withheld: usize,
     /// The keys that are left out because the format cannot render them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -108,42 +110,42 @@ pub struct Projection {
 /// A key that a format cannot render.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OmittedKey {
-    /// The key.
+    /// The omitted key.
     pub key: ConfigKey,
-    /// Why, in a sentence that names the key and not its value.
+    /// The reason, which names the key but never its value.
     pub message: String,
 }
 
-/// A log entry that changed a key which a projection shows, or showed until then.
+/// A log entry that changed a key that is, or until then was, part of a projection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Publication {
-    /// Its log index.
+    /// Index of the log entry.
     pub index: u64,
-    /// The namespace that it changed.
+    /// The namespace that the entry changed.
     pub namespace: NamespacePath,
-    /// Its request; none for a direct write.
+    /// ID of the publish request; `None` for a direct write.
     pub request_id: Option<RequestId>,
-    /// The object of that request.
+    /// The request's Kubernetes object, if it has one.
     pub object: Option<ObjectView>,
-    /// The digest of that request.
+    /// The request's digest.
     pub digest: Option<Digest>,
-    /// This entry is the undo of the request.
+    /// Whether this entry is the undo of the request.
     pub is_undo: bool,
-    /// It has been undone since.
+    /// Whether the change has since been undone.
     pub is_undone: bool,
-    /// One of its keys has a later version now.
+    /// Whether one of the changed keys now has a later version.
     pub is_replaced: bool,
-    /// It was approved with `autoUndo`. Its undo window may have ended.
+    /// Whether the request was approved with `autoUndo`. Its undo window may have expired.
     pub auto_undo: bool,
-    /// When it was published. Nodes before version 0.3 leave it out.
+    /// Time of publication. Nodes before version 0.3 omit it.
     #[serde(default)]
     pub time: Option<Timestamp>,
-    /// How many of its keys a projection may hold.
+    /// Number of changed keys that a projection may contain.
     #[serde(default)]
     pub projected_keys: usize,
-    /// How many of its keys are secrets, which no projection holds.
+    /// Number of changed keys that are secrets, which are never projected.
     #[serde(default)]
     pub withheld_keys: usize,
 }
@@ -152,79 +154,80 @@ pub struct Publication {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompareValues {
-    /// The namespace.
+    /// The namespace whose keys are compared.
     pub namespace: NamespacePath,
-    /// The digest of each key's value; none for a key that should not exist.
+    /// The expected digest of each key's value; `None` for a key that should not exist.
     pub expected: BTreeMap<ConfigKey, Option<Digest>>,
 }
 
-/// The answer to [`CompareValues`].
+/// The response to [`CompareValues`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompareResponse {
-    /// The keys that are not as expected.
+    /// The keys whose live value differs from the expected one.
     pub differing: Vec<ConfigKey>,
 }
 
-/// How a namespace stands, in numbers.
+/// Counts and health of a namespace, from which the operator builds the status of its `ConfigNamespace`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceStatus {
-    /// Keys with a live value; counted up to [`Self::MAX_COUNT`].
+    /// Number of keys with a live value, capped at [`Self::MAX_COUNT`].
     pub keys: usize,
-    /// Publish requests that are not decided; counted up to [`Self::MAX_COUNT`].
+    /// Number of open publish requests, capped at [`Self::MAX_COUNT`].
     pub pending_requests: usize,
     /// Keys whose value is older than its schemas allow.
     pub rotation_due: Vec<ConfigKey>,
-    /// What the live values break of the schemas that hold; none where no schema does, or where there is too much to look at.
+    /// The schema violations of the live values; `None` if no schema applies or there is too much to validate.
     pub violations: Option<Vec<Violation>>,
-    /// Settings that its object has asked for, and that wait for others to agree.
+    /// A governance change that the namespace's object has requested, and that awaits approval.
     #[serde(default)]
     pub governance: Option<PendingGovernance>,
-    /// True if its object is in a Kubernetes namespace that may not declare it any more: what is in force stays.
+    /// True if the object's Kubernetes namespace has lost its delegation for this path. The current settings stay in
+    /// effect.
     #[serde(default)]
     pub is_undelegated: bool,
-    /// Webhooks that did not take the last delivery.
+    /// The webhooks whose last delivery attempt failed.
     #[serde(default)]
     pub failing_webhooks: Vec<FailingWebhook>,
-    /// The freeze in force now, its own or an ancestor's.
+    /// The freeze now in effect, whether the namespace's own or an ancestor's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub freeze: Option<FreezeView>,
-    /// When the next freeze of it or an ancestor starts.
+    /// Start of the next freeze of the namespace or an ancestor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_freeze: Option<Timestamp>,
 }
 
-/// A webhook that does not take what is sent to it.
+/// A webhook whose deliveries are failing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FailingWebhook {
-    /// Its name.
+    /// Name of the webhook.
     pub name: TargetName,
-    /// What the last attempt ended with, in words.
+    /// Human-readable result of the last attempt.
     pub last_result: String,
 }
 
-/// A change of governance that is not in force yet.
+/// A governance change that awaits approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingGovernance {
-    /// The publish request that decides about it.
+    /// ID of the publish request for the change.
     pub request_id: RequestId,
-    /// What reviewers agree to.
+    /// Digest of the change, which reviewers approve.
     pub digest: Digest,
-    /// Who asked, as stamps of reviews name them.
+    /// The requester, as review stamps name them.
     pub requested_by: String,
-    /// In a line: what it loosens.
+    /// One-line summary of the settings that the change loosens.
     pub loosens: String,
-    /// Who has agreed so far.
+    /// The principals that have approved so far.
     pub approved_by: Vec<Principal>,
-    /// When each login last approved. Nodes of version 0.1 leave it out.
+    /// Time of each login's last approval. Nodes of version 0.1 omit it.
     #[serde(default)]
     pub approved_at: BTreeMap<Principal, Timestamp>,
 }
 
 impl NamespaceStatus {
-    /// Nothing is counted further.
+    /// The cap on `keys` and `pending_requests`; counting stops there.
     pub const MAX_COUNT: usize = 10_000;
 }

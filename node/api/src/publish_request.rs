@@ -1,4 +1,4 @@
-//! A publish request as a reader sees it.
+//! Request and response types of `/api/v1/publish-requests` and of rollbacks.
 
 use std::collections::BTreeSet;
 
@@ -22,19 +22,19 @@ use crate::diff::{DiffView, present};
 use crate::effective_change::EffectiveChangeView;
 pub use crate::warning_schema::WarningSchema;
 
-// What stamps and approvals bind, for admission and clients.
+// Re-exported for admission and clients: the content that stamps and approvals are bound to.
 pub use confman_core::publish_request::{
     Content, GovernanceChange, KeyChange, Terms, change_set_digest, content_digest, spec_digest,
 };
 
-/// One publish request.
+/// A publish request: a proposed change with its state and history.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PublishRequestView {
-    /// Its id: the UID of its object; without one, `pr-` and the log index of its submission.
+    /// ID of the request: the UID of its Kubernetes object or, without one, `pr-` and the log index of its submission.
     #[schema(value_type = String)]
     pub id: RequestId,
-    /// Its object; absent for one made over HTTP.
+    /// The request's Kubernetes object; absent if it was submitted over HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<ObjectView>,
     /// Config namespace of the change.
@@ -44,87 +44,90 @@ pub struct PublishRequestView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub key: Option<ConfigKey>,
-    /// What to do: `Put`, `Delete`, `Rollback` or `Govern`.
+    /// The operation: `Put`, `Delete`, `Rollback` or `Govern` (a governance change).
     #[schema(value_type = String, example = "Put")]
     pub operation: Operation,
     /// The proposed value, any JSON; binary as a base64 string. Absent for a deletion and for secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
-    /// Its type.
+    /// Type of the proposed value.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub value_type: Option<ValueType>,
-    /// The version that a rollback goes back to.
+    /// The version that a rollback restores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// The live version that the requester expected, 0 for no such key.
+    /// The live version that the requester expected; 0 if the key must not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
-    /// The content revision that the namespace must still have when it is published. A restore has one.
+    /// The content revision that the namespace must still have when the request is published. Set for a restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_revision: Option<u64>,
-    /// The keys of a change set. Its `operation` is `Put` unless all have the same, and its `baseVersion` is 0.
+    /// The keys of a change set. The request's own `operation` is then the one that all keys share, or else `Put`, and
+    /// its `baseVersion` is 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<KeyChangeView>,
-    /// The change of governance, of operation `Govern`.
+    /// The governance change, for the operation `Govern`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub governance: Option<GovernanceChange>,
-    /// What reviewers approve.
+    /// Digest of the request's content, which reviewers approve.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// Live version it was made against, 0 for none; of governance: revision of the namespace.
+    /// The live version that the request is based on; 0 if there was none. For a governance change, the revision of the
+    /// namespace.
     pub base_version: u64,
     /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`.
     #[schema(value_type = String, example = "PendingReview")]
     pub state: RequestState,
-    /// Who asked for it.
+    /// The principal that submitted the request.
     #[schema(value_type = String)]
     pub requested_by: Principal,
-    /// Everyone who had a hand in it: none of them may approve it.
+    /// Everyone who contributed to the change. None of them can approve it.
     #[schema(value_type = Vec<String>)]
     pub contributors: BTreeSet<Principal>,
-    /// Why.
+    /// The requester's reason for the change.
     pub reason: Option<String>,
-    /// Approvals needed by the policy at submission.
+    /// Number of approvals that the workflow required at submission.
     pub required_approvals: u8,
-    /// Whose approvals are counted, in order.
+    /// The principals whose approvals are counted, in order.
     #[schema(value_type = Vec<String>)]
     pub approvers: Vec<Principal>,
-    /// The version it made.
+    /// The version of the key that the request published.
     pub published_version: Option<u64>,
-    /// The request that this one tries again.
+    /// ID of the earlier request that this one resubmits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub resubmits: Option<RequestId>,
     /// True if the value is a secret and so is not shown.
     #[serde(default)]
     pub sensitive: bool,
-    /// How long after publication its requester or any publisher may undo it alone. Part of the digest.
+    /// How long after publication the requester or any publisher can undo the change without review. Part of the
+    /// digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1h")]
     pub undo_window: Option<Period>,
-    /// Whether the operator may undo it if its rollout or watch fails. Part of the digest.
+    /// Whether the operator may undo the change if its rollout or watch fails. Part of the digest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
-    /// It is not published before this time. Part of the digest.
+    /// The earliest time at which the change is published. Part of the digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub publish_at: Option<Timestamp>,
-    /// When its undo window ends, once it is published.
+    /// End of the undo window, once the request is published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub undo_until: Option<Timestamp>,
-    /// Who undid it. Its state stays `Published`.
+    /// Set once the change is undone. `state` stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<UndoneView>,
-    /// Every transition, oldest first.
+    /// The request's state transitions, oldest first.
     pub steps: Vec<StepView>,
-    /// What reviewers need to know; where one request is read.
+    /// Details for reviewers. Present when a single request is read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub review: Option<ReviewView>,
-    /// What looks like a mistake, by the values of now, while the request is open: at most 50.
+    /// Likely mistakes, checked against the current values while the request is open: at most 50.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
@@ -133,16 +136,16 @@ pub struct PublishRequestView {
 /// The undo of a published request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UndoneView {
-    /// Its requester, a publisher or the operator.
+    /// Who undid the change: the requester, a publisher or the operator.
     #[schema(value_type = String)]
     pub by: Principal,
-    /// When.
+    /// Time of the undo.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
-    /// Where in the log.
+    /// Position of the undo in the Raft log.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
-    /// Why.
+    /// Reason given for the undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
@@ -165,22 +168,22 @@ impl UndoneView {
     }
 }
 
-/// What an open request waits for besides approvals.
+/// A schedule or freeze that holds back an open request, regardless of approvals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WaitingView {
     /// `Scheduled` or `Frozen`.
     #[schema(example = "Scheduled")]
     pub reason: String,
-    /// The reason in words.
+    /// Human-readable explanation.
     pub message: String,
-    /// When that ends; absent for a freeze that lasts until it is lifted.
+    /// End of the wait; absent for a freeze that lasts until it is lifted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub until: Option<Timestamp>,
 }
 
 impl WaitingView {
-    /// The view of `hold`.
+    /// Builds the view of a schedule or freeze.
     pub fn of(hold: Hold<'_>) -> Self {
         let reason = match hold {
             Hold::Scheduled(_) => "Scheduled",
@@ -194,86 +197,89 @@ impl WaitingView {
     }
 }
 
-/// What a reviewer needs to know of a request, by the state, the policy and the roles of now.
+/// Details for reviewing a request, computed from the current state, workflow and roles.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
-    /// What it changes: from the value it was made against, own or inherited, or from the governance in force. Absent once that version is
-    /// not retained any more, and for a request that is decided and about governance. Of a change set, each path begins with
-    /// the key, and the entry of a secret has no content.
+    /// The diff against the base value (own or inherited), or against the governance in effect. Absent once the base
+    /// version is no longer retained, and for a decided governance change. For a change set, each path begins with the
+    /// key, and the entry of a secret has no content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<DiffView>,
-    /// Number of the last version of the key, a deletion counted, 0 for none; another than `baseVersion` means that approving it
-    /// would change nothing.
+    /// The key's latest version, counting deletions; 0 if it has none. If this differs from `baseVersion`, approving
+    /// the request publishes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_version: Option<u64>,
-    /// How many approvals are needed: the stricter of the policies at submission and now.
+    /// Number of approvals needed: the stricter of the workflow at submission and the current one.
     pub approvals_needed: u8,
-    /// Whose approvals count now, in order.
+    /// The principals whose approvals currently count, in order.
     #[schema(value_type = Vec<String>)]
     pub approvals_counted: Vec<Principal>,
-    /// Role subjects that may approve, without those who had a hand in the change. Nodes do not know who is in a group.
-    /// Empty once it is decided.
+    /// Role subjects that may approve, excluding contributors to the change. Groups are not expanded, because nodes do
+    /// not know their members. Empty once the request is decided.
     #[schema(value_type = Vec<String>)]
     pub eligible_approvers: BTreeSet<Principal>,
-    /// Why approving it would publish nothing: the keys of an open change set that have a newer version, the deleted keys of
-    /// any open request that would now reveal another value, and the keys that have changed since `expectedRevision`.
+    /// The keys because of which approval would publish nothing: keys of an open change set that have a newer version,
+    /// deleted keys of any open request that would now reveal a different inherited value, and keys that have changed
+    /// since `expectedRevision`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub outdated_keys: Vec<ConfigKey>,
-    /// The keys whose old or new value is inherited. While the request is open, also the first 200 values that it changes through
-    /// `final` or `inherit`; a descendant is listed only where it differs from the namespace.
+    /// The keys whose old or new value is inherited. While the request is open, also the first 200 values that it
+    /// changes through `final` or `inherit`; a descendant is listed only if it differs from the namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effective: Vec<EffectiveChangeView>,
-    /// True if publishers may approve, but an admin of the namespace and of its parent must be among the approvers: a value would
-    /// take effect as `final` over a descendant's own, or a change of `final` or `inherit` needs several approvals.
+    /// True if the approvers must include an admin of both the namespace and its parent; publishers can give the other
+    /// approvals. This applies if a `final` value would override a descendant's own, or if a change of `final` or
+    /// `inherit` needs several approvals.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_admin: bool,
-    /// Who else sees the change, while the request is open.
+    /// The descendant namespaces that the change affects, while the request is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<ImpactView>,
-    /// Why an open request would not be published on approval.
+    /// The schedule or freeze that would keep an open request from being published on approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<WaitingView>,
-    /// What the caller may not do with it, while the request is open, and once it is published with an undo window.
+    /// The decisions that the caller may not make. Present while the request is open, and once it is published with an
+    /// undo window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusals: Option<RefusalsView>,
 }
 
-/// Why each decision would be refused to the caller now; absent where it would not. The content is validated only when
-/// the decision is made.
+/// For each decision, why it would be rejected if the caller made it now; absent if it is allowed. The content is
+/// validated only when the decision is made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct RefusalsView {
-    /// Why they may not approve.
+    /// Why the caller may not approve the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approve: Option<RefusalView>,
-    /// Why they may not reject.
+    /// Why the caller may not reject the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reject: Option<RefusalView>,
-    /// Why they may not publish.
+    /// Why the caller may not publish the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publish: Option<RefusalView>,
-    /// Why they may not withdraw.
+    /// Why the caller may not withdraw the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdraw: Option<RefusalView>,
-    /// Why they may not undo.
+    /// Why the caller may not undo the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undo: Option<RefusalView>,
 }
 
-/// One reason to refuse.
+/// The reason why a decision would be rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RefusalView {
-    /// Its name, as in the `rejection` of a problem.
+    /// Machine-readable code, as in the `rejection` of a problem.
     #[schema(example = "selfApproval")]
     pub code: String,
-    /// The reason in words.
+    /// Human-readable explanation.
     pub message: String,
 }
 
 impl RefusalView {
-    /// The view of `rejection`.
+    /// Builds the view of `rejection`, with its serde tag as the code.
     pub fn of(rejection: &Rejection) -> Self {
         let json = serde_json::to_value(rejection).unwrap_or_default();
         let tag = json.as_object().and_then(|tagged| tagged.keys().next());
@@ -287,18 +293,18 @@ impl RefusalView {
 /// The descendant namespaces whose effective values a request changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ImpactView {
-    /// Those that the caller may read.
+    /// The affected namespaces that the caller may read.
     #[schema(value_type = Vec<String>)]
     pub namespaces: Vec<NamespacePath>,
-    /// How many more there are.
+    /// Number of further affected namespaces, which the caller may not read.
     pub hidden: usize,
 }
 
-/// A publish request in a list.
+/// Summary of a publish request in a listing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PublishRequestItem {
-    /// Its id.
+    /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
     /// Config namespace of the change.
@@ -308,47 +314,47 @@ pub struct PublishRequestItem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub key: Option<ConfigKey>,
-    /// What to do: `Put`, `Delete`, `Rollback` or `Govern`.
+    /// The operation: `Put`, `Delete`, `Rollback` or `Govern` (a governance change).
     #[schema(value_type = String, example = "Put")]
     pub operation: Operation,
     /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`.
     #[schema(value_type = String, example = "PendingReview")]
     pub state: RequestState,
-    /// Who asked for it.
+    /// The principal that submitted the request.
     #[schema(value_type = String)]
     pub requested_by: Principal,
-    /// When it was asked for.
+    /// Time of submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub submitted_at: Option<Timestamp>,
-    /// Why.
+    /// The requester's reason for the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// What reviewers approve.
+    /// Digest of the request's content, which reviewers approve.
     #[schema(value_type = String)]
     pub digest: Digest,
-    /// Approvals needed by the policy at submission.
+    /// Number of approvals that the workflow required at submission.
     pub required_approvals: u8,
-    /// Who has approved, in order.
+    /// The principals that have approved, in order.
     #[schema(value_type = Vec<String>)]
     pub approvers: Vec<Principal>,
-    /// The version it made.
+    /// The version of the key that the request published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<u64>,
-    /// How many keys a change set changes.
+    /// For a change set: the number of keys that it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<usize>,
-    /// How long after publication its requester or any publisher may undo it alone.
+    /// How long after publication the requester or any publisher can undo the change without review.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1h")]
     pub undo_window: Option<Period>,
-    /// True if it was published and then undone.
+    /// True if the request was published and then undone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
 }
 
 impl PublishRequestItem {
-    /// What a list shows of `request`.
+    /// Builds the listing item for `request`.
     pub fn of(request: &PublishRequest) -> Self {
         Self {
             id: request.id.clone(),
@@ -370,17 +376,17 @@ impl PublishRequestItem {
     }
 }
 
-/// The `PublishRequest` object of a request.
+/// A reference to a request's `PublishRequest` object in Kubernetes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectView {
-    /// Its Kubernetes namespace.
+    /// Kubernetes namespace of the object.
     pub kubernetes_namespace: String,
-    /// Its name.
+    /// Name of the object.
     pub name: String,
 }
 
-/// Asks for a change of a key. Of `Put` without a value the draft is asked for.
+/// Submits a change of one key. A `Put` without a value publishes the key's draft.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -388,7 +394,7 @@ pub struct OpenRequestBody {
     /// Config namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// The key to change.
     #[schema(value_type = String)]
     pub key: ConfigKey,
     /// `Put` (default), `Delete` or `Rollback`.
@@ -405,45 +411,45 @@ pub struct OpenRequestBody {
     /// The new value as bytes in standard base64.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub binary: Option<String>,
-    /// The new value as the address of a secret.
+    /// The new value as a reference to an external secret, such as `vault://payments/stripe#key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<String>,
-    /// Digest of the draft that is asked for.
+    /// Digest of the draft to publish.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub draft: Option<Digest>,
-    /// The version to go back to.
+    /// The version that a `Rollback` restores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// Live version that the change was made against, 0 for no such key.
+    /// The live version that the change is based on; 0 if the key must not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
-    /// Why, at most 2 KiB.
+    /// Reason for the change: at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The rejected, withdrawn or superseded request that this one tries again.
+    /// ID of the rejected, withdrawn or superseded request that this one resubmits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub resubmits: Option<RequestId>,
-    /// Subjects that it is made on behalf of, such as `user:corp/ada`; they may not approve it.
+    /// Subjects on whose behalf the request is submitted, such as `user:corp/ada`. They cannot approve it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub on_behalf_of: BTreeSet<String>,
-    /// How long after publication its requester or any publisher may undo it alone, such as `1h`. `0s` opts out of the
-    /// namespace's default.
+    /// How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`
+    /// opts out of the namespace's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
     pub undo_window: Option<Period>,
-    /// Lets the operator undo it within that window if its rollout or watch fails.
+    /// Lets the operator undo the change within the undo window if its rollout or watch fails.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
-    /// Once approved, it is published at this time.
+    /// Publishes the change at this time, once it is approved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub publish_at: Option<Timestamp>,
 }
 
 impl OpenRequestBody {
-    /// Asks for `operation` on a key and says nothing else.
+    /// Creates a body for `operation` on a key, with all optional fields unset.
     pub fn new(namespace: NamespacePath, key: ConfigKey, operation: Operation) -> Self {
         Self {
             namespace,
@@ -466,33 +472,33 @@ impl OpenRequestBody {
     }
 }
 
-/// What somebody decides about a request.
+/// The body of a decision on a request: approve, reject, withdraw, publish or undo.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[garde(allow_unvalidated)]
 pub struct DecisionBody {
-    /// The request's digest as they saw it; required to approve, publish and undo.
+    /// The digest of the request that the caller reviewed. Required to approve, publish and undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub digest: Option<Digest>,
-    /// Why, at most 2 KiB.
+    /// Comment on the decision: at most 2 KiB.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
 
-/// Goes back to an earlier version of the key in the path.
+/// Rolls the key in the URL path back to an earlier version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct RollbackBody {
-    /// The version to go back to.
+    /// The version to restore.
     pub to_version: u64,
-    /// Why, at most 2 KiB.
+    /// Reason for the rollback: at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
 
-/// Goes back to an earlier version of a key.
+/// Rolls the given key back to an earlier version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -500,38 +506,39 @@ pub struct NamedRollbackBody {
     /// Config namespace of the key.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The key.
+    /// The key to roll back.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// The version to go back to.
+    /// The version to restore.
     pub to_version: u64,
-    /// Why, at most 2 KiB.
+    /// Reason for the rollback: at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
 
-/// One transition of a request.
+/// One state transition of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StepView {
-    /// What happened.
+    /// The kind of transition, such as `Submitted`, `Approved` or `Published`.
     #[schema(value_type = String, example = "Submitted")]
     pub kind: StepKind,
-    /// In whose name.
+    /// The principal that caused the transition.
     #[schema(value_type = String)]
     pub actor: Principal,
-    /// When.
+    /// Time of the transition.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
-    /// Where in the log.
+    /// Position of the transition in the Raft log.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
-    /// What the person wrote.
+    /// The actor's comment.
     pub comment: Option<String>,
 }
 
 impl PublishRequestView {
-    /// The view of `request`; none if its value is no JSON, which would be a damaged record.
+    /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
+    /// record.
     pub fn of(request: PublishRequest) -> Option<Self> {
         let approvers = request.approvers().cloned().collect();
         let (key, operation) = (request.key().cloned(), request.operation());
@@ -611,7 +618,7 @@ impl PublishRequestView {
         })
     }
 
-    /// True if it is superseded because the same object published the same spec before.
+    /// Returns `true` if the request is superseded because the same object has already published the same spec.
     pub fn is_already_applied(&self) -> bool {
         let has_version = |change: &KeyChangeView| change.published_version.is_some();
         self.state == RequestState::Superseded

@@ -1,18 +1,18 @@
-//! How something is read: how fresh the answer must be, and in which form it comes.
+//! Options of a read: its consistency level and the representation of the response.
 
 use std::fmt::{Display, Formatter};
 
 use strum::VariantArray;
 
-/// How fresh a read must be.
+/// The consistency level of a read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Consistency {
-    /// Whatever is applied on the node that answers, which says how old that is.
+    /// Reads whatever the responding node has applied. The response reports the age of that state.
     #[default]
     Stale,
     /// Sees every write acknowledged before the read began (Raft dissertation, section 6.4: read index).
     Linearizable,
-    /// Sees at least this log index: a client reads its own writes.
+    /// Sees at least this log index, which lets a client read its own writes.
     AtLeast(u64),
 }
 
@@ -28,7 +28,7 @@ impl Consistency {
 }
 
 impl Display for Consistency {
-    /// As [`Consistency::parse`] takes it.
+    /// Writes the form that [`Consistency::parse`] accepts.
     fn fmt(&self, formatter: &mut Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Stale => formatter.write_str("stale"),
@@ -41,21 +41,21 @@ impl Display for Consistency {
 /// A representation of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
 pub enum Representation {
-    /// Value and metadata.
+    /// The value and its metadata as JSON.
     Json,
-    /// The same document as YAML.
+    /// The value and its metadata as YAML.
     Yaml,
-    /// The raw text and nothing else.
+    /// Only the value, as raw text.
     Text,
-    /// The raw bytes and nothing else.
+    /// Only the value, as raw bytes.
     Octets,
 }
 
 impl Representation {
-    /// In the order of preference.
+    /// All representations, most preferred first.
     pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// Its media type.
+    /// Returns the media type for `Accept` and `Content-Type`.
     pub const fn media_type(self) -> &'static str {
         match self {
             Self::Json => "application/json",
@@ -66,24 +66,24 @@ impl Representation {
     }
 }
 
-/// A representation of all the values that apply to a namespace.
+/// A representation of a namespace's effective view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
 pub enum ViewRepresentation {
-    /// Values with their origins.
+    /// The values and their origins as JSON.
     Json,
-    /// The same document as YAML.
+    /// The values and their origins as YAML.
     Yaml,
     /// An environment file: names and values only.
     Dotenv,
-    /// Java properties: names and values only, all of it ASCII.
+    /// Java properties: names and values only, escaped to ASCII.
     Properties,
 }
 
 impl ViewRepresentation {
-    /// In the order of preference.
+    /// All representations, most preferred first.
     pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// Its media type.
+    /// Returns the media type for `Accept` and `Content-Type`.
     pub const fn media_type(self) -> &'static str {
         match self {
             Self::Json => "application/json",

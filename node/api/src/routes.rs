@@ -1,7 +1,8 @@
-//! The route table: every route of every port, who may call it, and what it takes. What has no row is denied.
+//! The route table: every route of every port, with its access level and parameters. A request that matches no row is
+//! denied.
 //!
-//! The node maps each row to its handler, the tests walk the rows without credentials, and the description of the
-//! interface is generated from them.
+//! The node maps each row to a handler, tests request every row without credentials, and the `OpenAPI` document is
+//! generated from the table.
 
 pub(crate) mod operation;
 mod parameters;
@@ -17,18 +18,18 @@ use self::parameters::{
     WRITE_VALUE,
 };
 
-/// Port that a route is served on.
+/// The port that serves a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Port {
-    /// Clients.
+    /// The public API, for applications and people.
     Public,
-    /// The operator: TLS, certificate of the courier.
+    /// The operator's API, which requires TLS and the operator's client certificate.
     Internal,
-    /// Prometheus.
+    /// The Prometheus metrics endpoint.
     Metrics,
 }
 
-/// Method of a route; a `Get` also answers HEAD.
+/// The HTTP method of a route. A `Get` route also serves HEAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Method {
     /// GET and HEAD.
@@ -44,7 +45,7 @@ pub enum Method {
 }
 
 impl Method {
-    /// As on the wire.
+    /// Returns the method's name in upper case, as on the wire.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Get => "GET",
@@ -56,38 +57,39 @@ impl Method {
     }
 }
 
-/// Who may call a route at all. What they may do with it is decided by their roles.
+/// The authentication that a route requires. Roles then decide what the caller may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Access {
-    /// Anyone.
+    /// No authentication.
     Open,
-    /// Whoever is authenticated, by whatever the cluster accepts; without a credential only where it lets anybody read.
+    /// Any credential that the cluster accepts, or none if it allows anonymous reads.
     Known,
-    /// The operator, by the certificate of its connection.
+    /// Only the operator, identified by its client certificate.
     Courier,
 }
 
-/// One route.
+/// One row of the route table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Route {
-    /// Which one.
+    /// Identifies the route, and selects its handler.
     pub id: RouteId,
-    /// Port.
+    /// The port that serves the route.
     pub port: Port,
-    /// Method.
+    /// The HTTP method.
     pub method: Method,
     /// Path pattern; `{*name}` spans several segments.
     pub pattern: &'static str,
-    /// Who.
+    /// The authentication that the route requires.
     pub access: Access,
-    /// What it does, in one line.
+    /// The one-line summary shown in the `OpenAPI` document.
     pub summary: &'static str,
-    /// Query parameters; any other is refused.
+    /// The accepted query parameters; any other is rejected.
     pub query: &'static [Parameter],
 }
 
 impl Route {
-    /// True if it honours `If-Match`; elsewhere the header is refused, so that nobody believes in it.
+    /// Returns `true` if the route honours `If-Match`. Other routes reject the header, so that no client relies on it
+    /// in vain.
     pub fn is_conditional(&self) -> bool {
         use RouteId as Id;
         [
@@ -107,7 +109,7 @@ impl Route {
         matches!(self.id, RouteId::Spring | RouteId::SpringLabelled)
     }
 
-    /// The pattern before its first placeholder, without the slash at the end.
+    /// Returns the pattern up to its first placeholder, without a trailing slash.
     pub fn prefix(&self) -> &'static str {
         self.pattern.split_once("/{").map_or(self.pattern, |(prefix, _)| prefix)
     }
@@ -116,14 +118,14 @@ impl Route {
 macro_rules! routes {
     ($($id:ident: $port:ident $method:ident $pattern:literal, $access:ident, $summary:literal, $query:expr
        $(, $field:ident: $value:expr)*;)+) => {
-        /// Name of a route; the node has one handler for each.
+        /// Identifies a route. The node has one handler for each.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum RouteId {
             $(#[doc = $summary] $id,)+
         }
 
         impl RouteId {
-            /// What the `OpenAPI` document says beyond the fields of [`Route`].
+            /// Returns the route's `OpenAPI` details that are not fields of [`Route`].
             pub(crate) const fn operation(self) -> Operation {
                 let mut operation = Operation::DEFAULT;
                 match self {
@@ -133,7 +135,7 @@ macro_rules! routes {
             }
         }
 
-        /// The table.
+        /// All routes of all ports.
         pub const ROUTES: &[Route] = &[$(Route {
             id: RouteId::$id,
             port: Port::$port,
@@ -150,17 +152,17 @@ routes! {
     ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG,
         headers: VALUE_HEADERS, success: Success::Listing("a page of keys", &["KeyPage"]);
     ReadConfig: Public Get "/api/v1/config/{*path}", Known,
-        "Reads the value of a key, or lists the keys of a namespace, whichever the path names; `KEY:meta` is what people \
-         say about the key", READ_CONFIG,
+        "Reads the value of a key, or lists the keys of a namespace, depending on the path; `KEY:meta` reads the \
+         key's metadata", READ_CONFIG,
         headers: VALUE_HEADERS, success: Success::ValueOrPage;
     WriteConfig: Public Put "/api/v1/config/{*path}", Known,
-        "Writes a key directly, where the namespace does not require approval", WRITE_VALUE,
+        "Writes a key directly, if the namespace does not require approval", WRITE_VALUE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the new version", &["WrittenView"]);
     DeleteConfig: Public Delete "/api/v1/config/{*path}", Known,
-        "Deletes a key directly, where the namespace does not require approval", NONE,
+        "Deletes a key directly, if the namespace does not require approval", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::Json("the new version", &["WrittenView"]);
     DescribeConfig: Public Patch "/api/v1/config/{*path}", Known,
-        "Changes description, tags, final or pins of a key: the path ends with `:meta`", NONE,
+        "Updates a key's description, tags, `final` flag or pins; the path must end with `:meta`", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["MetaPatch"]), accepted: PENDING_GOVERNANCE;
     EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
@@ -168,55 +170,55 @@ routes! {
         "Reads the effective view of a namespace, its own and inherited values: all keys, or one", READ_VIEW,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     History: Public Get "/api/v1/history/{*path}", Known,
-        "Lists the versions of a key, newest first; of `KEY:diff`: what changed between two of them", READ_HISTORY,
-        headers: LISTING_HEADERS, success: Success::Listing("a page of versions, or of KEY:diff the difference",
+        "Lists the versions of a key, newest first; `KEY:diff` compares two versions", READ_HISTORY,
+        headers: LISTING_HEADERS, success: Success::Listing("a page of versions, or the diff for KEY:diff",
             &["VersionPage", "VersionDiffView"]);
     DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a page of drafts", &["DraftPage"]);
     ReadDraft: Public Get "/api/v1/drafts/{*path}", Known,
-        "Reads the draft of a key, or lists the drafts of a namespace, whichever the path names", PAGED,
+        "Reads the draft of a key, or lists the drafts of a namespace, depending on the path", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a draft, or a page of drafts", &["DraftPage", "DraftView"]);
     WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
+        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the draft's digest", &["DraftWrittenView"]);
     DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Deletes the draft of a key", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
-        "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS,
+        "Lists publish requests, newest first; a short page is not necessarily the last", LIST_REQUESTS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of publish requests", &["PublishRequestPage"]);
     OpenPublishRequest: Public Post "/api/v1/publish-requests", Known,
         "Submits a change of one key, or a change set", SUBMIT,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
         success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
-        "Decides: the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
+        "Decides a publish request; the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
     Parse: Public Post "/api/v1/parse", Known,
         "Parses a configuration file into the changes of a change set, and stores nothing", PARSE,
-        body: Body::File, success: Success::Json("its keys, or messages that say why it has none", &["ParsedView"]);
+        body: Body::File, success: Success::Json("the file's keys, or the errors that it has", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
         "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["RollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
-        "The same, with namespace and key in the body", NONE,
+        "Rolls back to an earlier version, with the namespace and key in the body", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["NamedRollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
     ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a page of namespaces", &["NamespacePage"]);
     CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["CreateNamespaceBody"]),
-        success: Success::Created("the namespace is there", "NamespaceWrittenView");
+        success: Success::Created("the created namespace", "NamespaceWrittenView");
     ReadNamespace: Public Get "/api/v1/namespaces/{*path}", Known,
-        "Reads a namespace, or with `:roles`, `:schema`, `:workflow`, `:freeze` or `:webhooks` at the end that part; \
-         `:settings` is all of `/`. Webhooks come with how they do, for admins", READ_ONE,
-        success: Success::Json("the namespace, or the part that is named",
+        "Reads a namespace, or one part with the suffix `:roles`, `:schema`, `:workflow`, `:freeze` or `:webhooks`; \
+         `:settings` reads all of `/`. For admins, webhooks include their delivery status", READ_ONE,
+        success: Success::Json("the namespace, or the requested part",
             &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]);
     WriteNamespace: Public Put "/api/v1/namespaces/{*path}", Known,
-        "Creates or replaces a namespace, or that part of it; what loosens it becomes a publish request", DRY_RUN,
+        "Creates or replaces a namespace, or one part of it; a loosening change becomes a publish request", DRY_RUN,
         headers: IDEMPOTENCY_HEADERS,
         body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
-        success: Success::Json("the namespace is written, or with `dryRun` what the schema would break",
+        success: Success::Json("the updated namespace, or with `dryRun` the schema violations",
             &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
@@ -224,17 +226,17 @@ routes! {
         success: Success::Json("the schema", &["SchemaView"]);
     WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]),
-        success: Success::Json("the revision is stored", &["SchemaWrittenView"]);
+        success: Success::Json("the stored revision", &["SchemaWrittenView"]);
     ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", READ_ONE,
         success: Success::Json("the request", &["PublishRequestView"]);
     AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT,
         headers: AUDIT_HEADERS, success: Success::Audit;
     Audit: Public Get "/api/v1/audit/{*path}", Known,
-        "Reads the audit trail of a namespace and those below it", READ_AUDIT,
+        "Reads the audit trail of a namespace and its descendants", READ_AUDIT,
         headers: AUDIT_HEADERS, success: Success::Audit;
-    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "The same as `/audit`", READ_AUDIT,
+    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "Alias of `/audit`", READ_AUDIT,
         headers: AUDIT_HEADERS, success: Success::Audit;
-    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "The same as `/audit/{path}`", READ_AUDIT,
+    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "Alias of `/audit/{path}`", READ_AUDIT,
         headers: AUDIT_HEADERS, success: Success::Audit;
     WatchRoot: Public Get "/api/v1/watch", Known, "Streams the changes of the root namespace", WATCH,
         headers: WATCH_HEADERS, success: Success::Events;
@@ -242,12 +244,12 @@ routes! {
         headers: WATCH_HEADERS, success: Success::Events;
     VerifyAudit: Public Get "/api/v1/audit:verify", Known,
         "Verifies the hash chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT,
-        success: Success::Json("what the walk found", &["AuditVerifyView"]);
-    IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and shows its text, once", NONE,
+        success: Success::Json("the verification result", &["AuditVerifyView"]);
+    IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and returns its secret once", NONE,
         body: Body::Json(&["IssueKeyBody"]),
-        success: Success::Created("the key; its text is never shown again", "KeyIssuedView");
+        success: Success::Created("the key; its secret is never shown again", "KeyIssuedView");
     ListKeys: Public Get "/api/v1/keys", Known,
-        "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED,
+        "Lists the API keys that the caller administers; their hashes are never shown", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a page of API keys", &["ApiKeyPage"]);
     RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Revokes an API key immediately", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
@@ -258,19 +260,19 @@ routes! {
     WriteIdentity: Public Put "/api/v1/admin/identity", Known,
         "Changes the authentication settings through a publish request", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]), accepted: PENDING_GOVERNANCE;
-    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE,
+    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that verify stamps", READ_ONE,
         headers: LISTING_HEADERS, success: Success::Listing("the keys", &["StampKeysView"]);
     AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
         headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["StampKey"]),
-        success: Success::Json("it was there already", &["StampKey"]), accepted: PENDING_GOVERNANCE;
+        success: Success::Json("the key was already registered", &["StampKey"]), accepted: PENDING_GOVERNANCE;
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
         body: Body::Json(&["MembershipBody"]),
-        success: Success::Json("what has become of the node", &["MembershipView"]);
+        success: Success::Json("the node's membership", &["MembershipView"]);
     TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Transfers leadership to another node", NONE,
-        body: Body::Optional("TransferBody"), success: Success::Json("who leads", &["LeaderView"]);
-    TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot of the node that answers", NONE,
+        body: Body::Optional("TransferBody"), success: Success::Json("the new leader", &["LeaderView"]);
+    TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot on the responding node", NONE,
         success: Success::Json("the snapshot", &["SnapshotView"]);
-    TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the node that answers", NONE,
+    TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the responding node", NONE,
         success: Success::Json("the backup", &["BackupView"]);
     ListBackups: Public Get "/api/v1/admin/backups", Known, "Lists the complete backups of the cluster", NONE,
         headers: LISTING_HEADERS, success: Success::Listing("the backups", &["BackupsView"]);
@@ -280,36 +282,36 @@ routes! {
         "Reads the property sources of a Spring application; in `root`, `-` is a slash and `--` a hyphen", NONE,
         success: Success::Json("the environment", &["SpringEnvironment"]);
     SpringLabelled: Public Get "/spring/{root}/{application}/{profiles}/{label}", Known,
-        "The same, with the label `main` or `master`", NONE,
+        "Reads the property sources of a Spring application, with the label `main` or `master`", NONE,
         success: Success::Json("the environment", &["SpringEnvironment"]);
     OpenApi: Public Get "/api/v1/openapi.json", Open, "Returns this `OpenAPI` document", NONE;
     Health: Public Get "/health", Open, "Liveness probe; never depends on a quorum", NONE,
-        success: Success::Json("it works", &["HealthView"]);
+        success: Success::Json("the node is alive", &["HealthView"]);
     Ready: Public Get "/health/ready", Open, "Readiness probe", READY,
-        success: Success::Json("it works", &["HealthView"]);
+        success: Success::Json("the node is ready", &["HealthView"]);
     Metrics: Metrics Get "/metrics", Open, "Metrics in the text format of Prometheus", NONE;
-    InternalStatus: Internal Get "/internal/v1/status", Courier, "How this node sees the cluster", NONE;
+    InternalStatus: Internal Get "/internal/v1/status", Courier, "Reports this node's view of the cluster", NONE;
     Initialise: Internal Post "/internal/v1/initialise", Courier, "Bootstraps the cluster, once", NONE;
     ChangeMembers: Internal Post "/internal/v1/membership", Courier, "Adds or removes a member of the cluster", NONE;
     MoveLeader: Internal Post "/internal/v1/transfer-leader", Courier, "Transfers leadership to another node", NONE;
-    BeginBackup: Internal Post "/internal/v1/backup", Courier, "Begins to take a backup from this node", NONE;
+    BeginBackup: Internal Post "/internal/v1/backup", Courier, "Starts a backup on this node", NONE;
     RegisterStampKey: Internal Post "/internal/v1/stamp-keys", Courier, "Adds a stamp key", NONE;
     RetireStampKey: Internal Post "/internal/v1/stamp-keys:retire", Courier, "Retires a stamp key", NONE;
     StampKeys: Internal Get "/internal/v1/stamp-keys", Courier, "Lists the stamp keys", NONE;
-    GovernCluster: Internal Put "/internal/v1/governance", Courier, "Changes what governs the cluster as a whole", NONE;
-    ClusterStanding: Internal Get "/internal/v1/governance", Courier, "Tells what governs the cluster as a whole", NONE;
+    GovernCluster: Internal Put "/internal/v1/governance", Courier, "Changes the cluster-wide governance", NONE;
+    ClusterStanding: Internal Get "/internal/v1/governance", Courier, "Reads the cluster-wide governance", NONE;
     DeclareNamespace: Internal Put "/internal/v1/namespaces", Courier, "Creates or updates a namespace", NONE;
-    Namespaces: Internal Get "/internal/v1/namespaces", Courier, "Lists every namespace, or those that one object is about",
+    Namespaces: Internal Get "/internal/v1/namespaces", Courier, "Lists all namespaces, or those of one object",
         BY_OBJECT;
-    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Tells how a namespace stands", NAMESPACE_STATUS;
-    CompareValues: Internal Post "/internal/v1/compare", Courier, "Tells which live values have other digests", NONE;
+    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Reads a namespace's status", NAMESPACE_STATUS;
+    CompareValues: Internal Post "/internal/v1/compare", Courier, "Lists the live values whose digests differ", NONE;
     Projection: Internal Get "/internal/v1/projection", Courier,
-        "Reads the published values of a namespace that is projected, as files", PROJECTION;
+        "Reads the published values of a projected namespace, as files", PROJECTION;
     Publications: Internal Get "/internal/v1/publications", Courier,
-        "Lists the log entries that changed what a projection shows", PUBLICATIONS;
+        "Lists the log entries that changed a projection's content", PUBLICATIONS;
     Follow: Internal Get "/internal/v1/watch", Courier, "Streams every change of the cluster, without values", NONE;
-    ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Courier, "Frees the claim on a namespace", NONE;
-    SubmitRequest: Internal Post "/internal/v1/publish-requests", Courier, "Opens a publish request", NONE;
+    ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Courier, "Releases a namespace's claim", NONE;
+    SubmitRequest: Internal Post "/internal/v1/publish-requests", Courier, "Submits a publish request", NONE;
     PublishRequests: Internal Get "/internal/v1/publish-requests", Courier, "Lists publish requests by state", BY_STATE;
     PublishRequest: Internal Get "/internal/v1/publish-requests/{id}", Courier, "Reads one publish request", NONE;
     ActOnRequest: Internal Post "/internal/v1/publish-requests/{id}", Courier,

@@ -1,4 +1,4 @@
-//! Stored schemas, and what binding one would break.
+//! Response types for stored JSON Schemas, and for the dry run of binding a schema to a namespace.
 
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
@@ -8,28 +8,28 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-/// One revision of a schema.
+/// One revision of a stored schema.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaView {
-    /// Its path behind `/schemas`.
+    /// Path of the schema under `/schemas`.
     #[schema(value_type = String)]
     pub path: NamespacePath,
-    /// Its revision: 1, 2, 3 …
+    /// Revision of the schema, counted from 1.
     pub revision: u64,
     /// The JSON Schema itself.
     #[schema(value_type = Object)]
     pub schema: Box<RawValue>,
-    /// Who stored it.
+    /// The principal that stored this revision.
     #[schema(value_type = String)]
     pub stored_by: Principal,
-    /// When.
+    /// Time at which this revision was stored.
     #[schema(value_type = String, format = DateTime)]
     pub stored_at: Timestamp,
 }
 
 impl SchemaView {
-    /// The view of `stored`; none if its text is no JSON, which would be a damaged record.
+    /// Builds the view of `stored`. Returns `None` if its text is not JSON, which means a corrupt record.
     pub fn of(stored: StoredSchema) -> Option<Self> {
         let StoredSchema {
             reference,
@@ -47,39 +47,39 @@ impl SchemaView {
     }
 }
 
-/// A schema that was stored.
+/// The result of storing a schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaWrittenView {
-    /// Its path.
+    /// Path of the schema under `/schemas`.
     #[schema(value_type = String)]
     pub path: NamespacePath,
-    /// Its revision.
+    /// The revision that was stored.
     pub revision: u64,
 }
 
-/// What a schema would break if it held in a namespace.
+/// The violations that a schema would cause if it were bound to a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaReport {
-    /// By the live values; they stay live, and only changes that bring in a violation are refused.
+    /// Violations by live values. These stay live; only changes that introduce a violation are rejected.
     #[schema(value_type = Vec<Object>)]
     pub live: Vec<Violation>,
-    /// By open publish requests, which could not be published then.
+    /// Open publish requests that violate the schema, and so could no longer be published.
     pub requests: Vec<BrokenRequestView>,
 }
 
-/// An open request that a schema would stop.
+/// An open request that a schema would block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BrokenRequestView {
-    /// The request.
+    /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
-    /// Its key; the first one of a change set.
+    /// The request's key; for a change set, its first key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// What it would break.
+    /// The violations that the request would cause.
     #[schema(value_type = Vec<Object>)]
     pub violations: Vec<Violation>,
 }

@@ -1,6 +1,6 @@
-//! The read protocol of Spring Cloud Config: what a path asks for, and the answer.
+//! The read protocol of Spring Cloud Config: parses its request paths, and defines its response.
 
-#![allow(clippy::result_large_err, reason = "a problem ends its request")]
+#![allow(clippy::result_large_err, reason = "a problem is the final response to a request")]
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::target::invalid_path;
 
 /// The labels that mean the published values. Confman has no branches.
 const LABELS: [&str; 2] = ["main", "master"];
-/// How Spring writes a slash inside a segment.
+/// Spring's escape for a slash inside a path segment.
 const SLASH: &str = "(_)";
 
 /// The configuration of a Spring application.
@@ -37,13 +37,13 @@ pub struct SpringEnvironment {
 /// The properties of one namespace, or of one document of a file in it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SpringPropertySource {
-    /// Where they come from.
+    /// Name of the source, which identifies its namespace or file.
     pub name: String,
     /// Strings, numbers and booleans, by property name.
     pub source: BTreeMap<String, serde_json::Value>,
 }
 
-/// What `{root}/{application}/{profiles}[/{label}]` asks for.
+/// A parsed request path: `{root}/{application}/{profiles}[/{label}]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpringTarget {
     /// The `application` segment, decoded.
@@ -52,12 +52,12 @@ pub struct SpringTarget {
     pub applications: Vec<NamespacePath>,
     /// The profiles; later ones take precedence.
     pub profiles: Vec<String>,
-    /// The label.
+    /// The requested label, if any. It always includes `main` or `master`.
     pub label: Option<String>,
 }
 
 impl SpringTarget {
-    /// Parses the percent-encoded path behind `/spring/`.
+    /// Parses the percent-encoded path after `/spring/`.
     pub fn parse(path: &str, has_label: bool) -> Result<Self, Problem> {
         let segments = path.split('/').map(|it| percent_decode_str(it).decode_utf8_lossy());
         let segments: Vec<_> = segments.collect();
@@ -95,8 +95,8 @@ impl SpringTarget {
         Ok(target)
     }
 
-    /// The namespaces that the profiles would have, each with its profile; later ones take precedence. A profile whose name
-    /// cannot be a path segment has none.
+    /// Returns the namespace of each application and profile, paired with the profile; later ones take precedence.
+    /// Skips profiles whose name is not a valid path segment.
     pub fn profile_namespaces(&self) -> impl Iterator<Item = (NamespacePath, &str)> {
         let profiles = self.profiles.iter().filter(|profile| !profile.contains('/'));
         profiles.flat_map(|profile| {
@@ -109,13 +109,14 @@ impl SpringTarget {
     }
 }
 
-/// Namespaces have no upper case.
+/// Joins `name` to `parent` in lower case, because namespace paths have no upper case.
 fn child_path(parent: &NamespacePath, name: &str) -> String {
     let parent = parent.as_str().trim_end_matches('/');
     format!("{parent}/{}", name.to_ascii_lowercase())
 }
 
-/// `-` is a slash and `--` a hyphen. That is unambiguous, since no segment begins or ends with a hyphen.
+/// Parses the root segment, where `-` is a slash and `--` a hyphen. This is unambiguous, because no segment begins or
+/// ends with a hyphen.
 fn parse_root(text: &str) -> Result<NamespacePath, Problem> {
     let parts: Vec<_> = text.split("--").map(|part| part.replace('-', "/")).collect();
     let path = parts.join("-");
@@ -127,7 +128,7 @@ fn parse_root(text: &str) -> Result<NamespacePath, Problem> {
     })
 }
 
-/// The names in a comma-separated list.
+/// Splits a comma-separated list, rejecting one that is empty or too long.
 fn parse_list<'t>(field: &str, text: &'t str) -> Result<Vec<&'t str>, Problem> {
     let names: Vec<_> = text.split(',').map(str::trim).filter(|it| !it.is_empty()).collect();
     if names.is_empty() || names.len() > limits::SPRING_NAMES.value {

@@ -1,6 +1,7 @@
-//! What a path under `/config` or `/audit` names. Nothing else splits a path.
+//! Parses and builds the URL paths of namespaces and keys, such as those under `/config` and `/audit`. All path
+//! splitting happens here.
 
-#![allow(clippy::result_large_err, reason = "a problem ends its request")]
+#![allow(clippy::result_large_err, reason = "a problem is the final response to a request")]
 
 use std::borrow::Cow;
 
@@ -15,24 +16,24 @@ use crate::problem::{Problem, ProblemType};
 pub const META: &str = ":meta";
 /// Suffix for the difference between two versions of a key.
 pub const DIFF: &str = ":diff";
-/// Suffix for the key itself; required if the key ends with one of the three suffixes.
+/// Suffix for the key itself; required if the key's name ends with one of the three suffixes.
 ///
-/// Escaping the colon cannot tell them apart: generated clients send suffixes as `%3A`, and proxies may decode it.
+/// Escaping the colon would not disambiguate: generated clients send suffixes as `%3A`, and proxies may decode it.
 const KEY: &str = ":key";
 
 /// Everything but the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A key in a namespace.
+/// A key and its namespace, parsed from a URL path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyTarget {
-    /// Its namespace.
+    /// The path up to the last segment.
     pub namespace: NamespacePath,
-    /// The key.
+    /// The last segment, decoded.
     pub key: ConfigKey,
 }
 
-/// The part of a raw request path behind `prefix`, beginning with `/`; `/` for nothing.
+/// Returns the part of a raw request path after `prefix`, or `/` if nothing follows it.
 pub fn strip_route_prefix<'a>(path: &'a str, prefix: &str) -> &'a str {
     match path.strip_prefix(prefix) {
         Some("") | None => "/",
@@ -40,18 +41,18 @@ pub fn strip_route_prefix<'a>(path: &'a str, prefix: &str) -> &'a str {
     }
 }
 
-/// Parses a namespace.
+/// Parses a namespace path, reporting an error as an `invalid-path` problem.
 pub fn namespace(text: &str) -> Result<NamespacePath, Problem> {
     NamespacePath::parse(text).map_err(|error| invalid_path("path", &error))
 }
 
-/// The URL path of a key, behind the prefix of a route.
+/// Builds the URL path of a key, to append to a route's prefix.
 pub fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
     let suffix = suffix_of(key.as_str()).map_or("", |_| KEY);
     suffixed_path(namespace, key, suffix)
 }
 
-/// The URL path of a key with [`META`] or [`DIFF`].
+/// Builds the URL path of a key followed by [`META`] or [`DIFF`].
 pub fn suffixed_path(namespace: &NamespacePath, key: &ConfigKey, suffix: &str) -> String {
     let parent = namespace.as_str().trim_end_matches('/');
     format!("{parent}/{}{suffix}", utf8_percent_encode(key.as_str(), ESCAPED))
@@ -75,12 +76,12 @@ pub fn key(text: &str) -> Result<KeyTarget, Problem> {
     }
 }
 
-/// Parses the path of a key that must end with `suffix`; none if it does not.
+/// Parses the path of a key followed by `suffix`. Returns `None` if the suffix is missing.
 pub fn suffixed_key(text: &str, suffix: &str) -> Result<Option<KeyTarget>, Problem> {
     decode_key(text)?.strip_suffix(suffix).map(split_key).transpose()
 }
 
-/// `text` with its last segment percent-decoded. Namespaces need no escaping.
+/// Percent-decodes the last segment of `text`. Namespaces need no escaping.
 fn decode_key(text: &str) -> Result<Cow<'_, str>, Problem> {
     let Some((parent, name)) = text.rsplit_once('/').filter(|(_, name)| name.contains('%')) else {
         return Ok(text.into());
@@ -99,7 +100,7 @@ fn split_key(text: &str) -> Result<KeyTarget, Problem> {
     let Some((parent, name)) = text.rsplit_once('/') else {
         return Err(invalid_path("path", &IdError::NotAbsolute));
     };
-    // `//x` has an empty segment; its parent must not pass for the root.
+    // `//x` has an empty segment, so its parent must not be mistaken for the root.
     let parent = match parent {
         "" => "/",
         "/" => "//",
@@ -111,7 +112,7 @@ fn split_key(text: &str) -> Result<KeyTarget, Problem> {
     })
 }
 
-/// Parses the id of a publish request.
+/// Parses the ID of a publish request.
 pub fn request_id(text: &str) -> Result<RequestId, Problem> {
     RequestId::parse(text).map_err(|error| invalid_path("id", &error))
 }
@@ -163,7 +164,7 @@ mod tests {
                 key_path(&namespace, &target.key),
                 suffixed_path(&namespace, &target.key, META),
             );
-            // As sent, as a generated client sends it, and as a proxy may pass it on.
+            // As our client sends it, as a generated client sends it, and as a proxy may forward it.
             for (from, to) in [("", ""), (":", "%3A"), ("%3A", ":")] {
                 let (plain, meta) = (plain.replace(from, to), meta.replace(from, to));
                 assert_eq!(key(&plain).as_ref(), Ok(&target), "{plain}");

@@ -9,12 +9,12 @@ use garde::{Error, Validate};
 
 use crate::problem::{Problem, ProblemType};
 
-/// A `garde` error is one message. Before this separator is the problem's `detail`, after it the `limit`.
+/// Separates the problem's `detail` from its `limit` in a `garde` error, which has only one message.
 const LIMIT_SEPARATOR: &str = "; expected ";
 /// Longest peer address in bytes.
 const MAX_ADDRESS_BYTES: usize = 260;
 
-/// Checks the rules that the type of `body` declares. The first violation is the problem.
+/// Checks the `garde` rules of `body`, and returns the first violation as a problem.
 #[expect(clippy::result_large_err, reason = "a problem is the response of a handler")]
 pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
     let violations = body.validate().err();
@@ -28,7 +28,7 @@ pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
     })
 }
 
-/// `garde` names Rust fields; bodies are in camelCase.
+/// Converts the Rust field path that `garde` reports to the camelCase of the body.
 fn camel_case(path: &str) -> String {
     let mut words = path.split('_');
     let mut name = words.next().unwrap_or_default().to_owned();
@@ -40,12 +40,12 @@ fn camel_case(path: &str) -> String {
     name
 }
 
-/// The node ID that `text` is, if it is one.
+/// Parses a decimal node ID, which is never 0.
 pub fn parse_node_id(text: &str) -> Option<u64> {
     text.parse().ok().filter(|id| *id > 0)
 }
 
-/// Rule: a node ID in decimal.
+/// `garde` rule: `text` is a decimal node ID.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "garde passes its context by reference")]
 pub(crate) fn node_id(text: &str, (): &()) -> garde::Result {
     parse_node_id(text).map(drop).ok_or_else(|| {
@@ -55,7 +55,7 @@ pub(crate) fn node_id(text: &str, (): &()) -> garde::Result {
     })
 }
 
-/// Rule: `host:port`. It is not resolved.
+/// Checks that `address` has the form `host:port`, without resolving it.
 pub(crate) fn check_peer_address(address: &str) -> garde::Result {
     let is_address = address
         .rsplit_once(':')

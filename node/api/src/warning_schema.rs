@@ -1,8 +1,8 @@
-//! The schema of a warning in the API description; several responses carry warnings.
+//! The `OpenAPI` schema of a warning, which several responses share.
 
 use utoipa::ToSchema;
 
-/// Something about the change of one key that is probably a mistake.
+/// A likely mistake in the change of one key.
 #[derive(ToSchema)]
 #[schema(as = Warning)]
 #[expect(dead_code, reason = "only its schema is used")]
@@ -12,8 +12,8 @@ pub struct WarningSchema {
     /// `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,
-    /// The key that is changed.
+    /// The key that the warning is about.
     key: String,
-    /// What is wrong, for people.
+    /// Human-readable description.
     message: String,
 }

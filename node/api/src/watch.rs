@@ -1,4 +1,4 @@
-//! Changes as a watcher sees them: the events of a stream and what each carries.
+//! The server-sent events of a watch: their names and payloads.
 
 use confman_core::audit::AuditEvent;
 use confman_core::digest::Digest;
@@ -24,7 +24,7 @@ pub const CHANGE_SET_END: &str = "change-set-end";
 /// Name of the last event of a stream; see [`ClosedView`].
 pub const CLOSED: &str = "closed";
 
-/// What a change is about. Also the name of its event and an item of the parameter `types`.
+/// The category of a change. Its name is also the event name, and a value of the `types` parameter.
 #[derive(
     Clone,
     Copy,
@@ -43,29 +43,29 @@ pub const CLOSED: &str = "closed";
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum ChangeKind {
-    /// A value went live, or was deleted.
+    /// A value was published or deleted.
     Values,
-    /// A publish request moved, or a draft did.
+    /// A publish request or a draft changed, or a value became due for rotation.
     Workflow,
-    /// A namespace, its roles and rules, what is said of a key, a schema, an API key, or the cluster changed.
+    /// A namespace's settings, a key's metadata, a schema, an API key or the cluster's settings changed.
     Governance,
 }
 
 impl ChangeKind {
-    /// Every kind.
+    /// All kinds, in declaration order.
     pub const ALL: [Self; 3] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// As on the wire.
+    /// Returns the name used on the wire.
     pub const fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
-    /// The kind with this name.
+    /// Parses a kind's name, or returns `None` if it is unknown.
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == text)
     }
 
-    /// What `action` is about.
+    /// Returns the kind of change that an audit action belongs to.
     pub const fn of(action: AuditAction) -> Self {
         match action {
             AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed | AuditAction::ConfigRolledBack => {
@@ -96,34 +96,34 @@ impl ChangeKind {
     }
 }
 
-/// One change. Its `id` in the stream is `INDEX.SEQ`: its place in the log.
+/// One change. The event's `id` is its log position, `INDEX.SEQ`.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeView {
-    /// What happened, as the audit names it.
+    /// The audit action, such as `config.published`.
     #[schema(value_type = String, example = "config.published")]
     pub action: AuditAction,
-    /// Namespace it happened in.
+    /// The namespace in which the change happened.
     #[schema(value_type = String, example = "/teams/payments")]
     pub namespace: NamespacePath,
-    /// Key, where it was about one.
+    /// The changed key, if the change concerns one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "rate-limit")]
     pub key: Option<ConfigKey>,
-    /// Number of the version that went live.
+    /// The version that was published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// Digest of the value that went live, or of the governance that came into force.
+    /// Digest of the published value, or of the governance that took effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub digest: Option<Digest>,
-    /// The publish request, where there is one.
+    /// The publish request that the change belongs to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<ChangedRequest>,
-    /// When it was decided.
+    /// Time of the change.
     #[schema(value_type = String, format = DateTime)]
     pub time: Timestamp,
-    /// In whose name; told to the operator only.
+    /// The principal that made the change. Sent only to the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(ignore)]
     pub actor: Option<Principal>,
@@ -131,8 +131,8 @@ pub struct ChangeView {
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub value_type: Option<ValueType>,
-    /// The value that went live, with `values=true` and unless it is sensitive or larger than the limit `watch-value`:
-    /// any JSON; binary as a base64 string.
+    /// The published value: any JSON, binary as a base64 string. Present with `values=true`, unless it is sensitive or
+    /// larger than the limit `watch-value`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
@@ -141,32 +141,32 @@ pub struct ChangeView {
 /// The request that a change belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChangedRequest {
-    /// Its id.
+    /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
-    /// Its state after the change.
+    /// State of the request after the change.
     #[schema(value_type = String, example = "PendingReview")]
     pub state: RequestState,
-    /// Of a value of a change set: how many more values of the set follow it, whatever the watch filters.
+    /// For a value of a change set: the number of values of the set that follow, regardless of the watch's filters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remaining: Option<u32>,
 }
 
-/// Every value of a change set has been sent: a copy that is kept from the stream is consistent again.
+/// Marks that all values of a change set have been sent, so that a cache built from the stream is consistent again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChangeSetEndView {
-    /// Namespace of its keys.
+    /// Namespace of the change set's keys.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// Its publish request.
+    /// ID of the change set's publish request.
     #[schema(value_type = String)]
     pub request: RequestId,
 }
 
 impl ChangeView {
-    /// What watchers see of `event`: no actor, no comment, no value.
+    /// Builds the watcher's view of `event`, without its actor, comment or value.
     pub fn of(event: &AuditEvent) -> Self {
-        // What is only proposed has neither version nor digest here.
+        // A change that is only proposed exposes neither version nor digest.
         let is_in_effect = ChangeKind::of(event.action) != ChangeKind::Workflow;
         let change = event.change.as_ref().filter(|_| is_in_effect);
         Self {
@@ -191,54 +191,55 @@ impl ChangeView {
     }
 }
 
-/// First event of a stream: everything up to `index` is older than what follows. Its `id` resumes there.
+/// First event of a stream. All later events are newer than `index`, and this event's `id` resumes from there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReadyView {
-    /// Log index.
+    /// The log index at which the stream starts.
     pub index: u64,
 }
 
-/// Why a stream could not go on where it was asked to.
+/// Why a stream could not resume at the requested position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ResetReason {
-    /// The position is older than the oldest change that is kept.
+    /// The position is older than the oldest retained change.
     TooOld,
-    /// The position is ahead of the log: it is of another log, perhaps of one before a restore.
+    /// The position is ahead of the log, so it belongs to another log, such as the one before a restore.
     AheadOfLog,
-    /// The position names no change of this log.
+    /// The position matches no change in this log.
     Unknown,
-    /// The position is of a log entry that was lost: the cluster was recovered from an older one.
+    /// The position's log entry was lost, because the cluster was recovered from an earlier one.
     Recovered,
 }
 
-/// Changes may have been missed: read everything again, with `consistency=index=INDEX`. The stream goes on after it.
+/// Changes may have been missed: read everything again with `consistency=index=INDEX`. The stream continues after that
+/// index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ResetView {
-    /// Why.
+    /// Why the stream could not resume.
     pub reason: ResetReason,
-    /// Log index to read at, at least.
+    /// The minimum log index at which to read again.
     pub index: u64,
 }
 
-/// Why a stream has ended.
+/// Why a stream was closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClosedReason {
-    /// The caller may not read the namespace any more, or it is gone. Asking again will not help.
+    /// The caller may no longer read the namespace, or it was deleted. Reconnecting will not help.
     AccessLost,
-    /// The credential is not accepted any more.
+    /// The credential is no longer accepted.
     Unauthorized,
-    /// The node stops; another one goes on after the last `id`.
+    /// The node is shutting down. Resume on another node after the last `id`.
     Stopping,
-    /// The node cannot read its state; another one may.
+    /// The node cannot read its state. Another node may be able to.
     Failed,
 }
 
 /// Last event of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClosedView {
-    /// Why.
+    /// Why the stream was closed.
     pub reason: ClosedReason,
 }
 

@@ -1,4 +1,5 @@
-//! Webhook targets of a namespace and how they do, as its admins see them. Neither secrets nor answers are in here.
+//! The `:webhooks` part of a namespace: its targets and their delivery status, for admins. It never contains secrets or
+//! the targets' responses.
 
 use confman_core::ids::Timestamp;
 use confman_core::webhook::{TargetHealth, TargetState};
@@ -14,7 +15,7 @@ pub use confman_core::webhook::{
     WebhookHost, WebhookTarget, WebhookUrl, classify,
 };
 
-/// The webhooks of one namespace. What is read may be sent back as it is: only `webhooks` counts.
+/// The webhooks of one namespace. A response can be sent back unchanged in a PUT, which ignores `status`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[schema(as = Webhooks)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -23,48 +24,48 @@ pub struct WebhooksView {
     /// The targets as configured.
     #[schema(value_type = Vec<WebhookTargetSchema>)]
     pub webhooks: Vec<WebhookTarget>,
-    /// How each of them does, in the same order.
+    /// The delivery status of each target, in the same order.
     #[serde(default)]
     pub status: Vec<WebhookStatusView>,
 }
 
-/// How one target does.
+/// The delivery status of one webhook target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = WebhookStatus)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookStatusView {
-    /// The target.
+    /// Name of the target.
     #[schema(value_type = String)]
     pub name: TargetName,
-    /// Where to, as configured; `{secret}` stands for the token.
+    /// The configured URL, in which `{secret}` stands for the token.
     #[schema(value_type = String)]
     pub url: WebhookUrl,
-    /// By the last attempt: `untried`, `healthy`, `failing`, or `gone` where the target wants no more (410).
+    /// State after the last attempt: `untried`, `healthy`, `failing`, or `gone` if the target responded with 410.
     #[schema(value_type = String)]
     pub state: TargetState,
-    /// Time of the first of the failures in a row.
+    /// Time of the first of the current consecutive failures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub failing_since: Option<Timestamp>,
-    /// Attempts that failed since the last that did not.
+    /// Number of consecutive failed attempts.
     pub failures_in_a_row: u32,
-    /// Deliveries that are not finished.
+    /// Number of unfinished deliveries.
     pub pending: u64,
-    /// Deliveries that the target took.
+    /// Number of successful deliveries.
     pub delivered: u64,
-    /// Deliveries that were given up, also at once because too many were pending.
+    /// Number of abandoned deliveries, including those dropped immediately because too many were pending.
     pub dead: u64,
-    /// Time of the last attempt; none before the first.
+    /// Time of the last attempt; absent before the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub last_attempt_at: Option<Timestamp>,
-    /// What the last attempt ended with, in words.
+    /// Human-readable result of the last attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_result: Option<String>,
 }
 
 impl WebhookStatusView {
-    /// How `target` does.
+    /// Builds the status of `target` from its health record.
     pub fn new(target: &WebhookTarget, health: &TargetHealth) -> Self {
         let TargetHealth {
             namespace: _,

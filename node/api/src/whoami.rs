@@ -1,4 +1,4 @@
-//! Who a caller is, and whether a node works.
+//! Response types of `/api/v1/whoami` and the health probes.
 
 use confman_core::access::Role;
 use confman_core::api_key::KeyScope;
@@ -7,30 +7,32 @@ use confman_core::principal::Principal;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The caller as the cluster knows it.
+/// The caller's identity and roles.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WhoamiView {
-    /// The person behind the login, or the login itself, e.g. `key:reader`: the subject to name in roles.
+    /// The subject to use in role assignments, such as `key:reader`: the person that the login maps to, or else the
+    /// login itself.
     #[schema(value_type = String)]
     pub principal: Principal,
-    /// As they logged in.
+    /// The login that the caller authenticated as, before aliases are applied.
     #[schema(value_type = String)]
     pub login: Principal,
-    /// Who vouches for the login; absent for service accounts and API keys.
+    /// The realm that authenticated the login; absent for service accounts and API keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub realm: Option<String>,
-    /// What they showed.
+    /// The kind of credential that the caller presented.
     pub credential: CredentialKind,
-    /// When that ends.
+    /// Expiry time of the credential.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
-    /// What it is for at most: `namespace` and those below it, `readOnly`. Absent: whatever the roles allow.
+    /// The credential's restrictions: a `namespace` with its descendants, `readOnly`, or both. If absent, only the
+    /// roles limit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub scope: Option<KeyScope>,
-    /// Groups.
+    /// The caller's groups.
     #[schema(value_type = Vec<String>)]
     pub groups: Vec<Principal>,
     /// True if the issuer left the groups out of the token because there are too many; roles granted to groups do not apply.
@@ -42,25 +44,26 @@ pub struct WhoamiView {
     /// Why the caller does not count as a person, with the fix if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_a_person_because: Option<String>,
-    /// The strongest role in each namespace where there is one, inherited roles included; at most 1000.
+    /// The caller's strongest role in each namespace that grants one, including inherited roles: at most 1000.
     pub roles: Vec<RoleView>,
 }
 
-/// What a caller may show.
+/// The kind of credential that a caller presented. `courier` is the operator's client certificate, and `nothing` an
+/// anonymous caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum CredentialKind {
-    /// `X-API-Key`.
+    /// An API key in the `X-API-Key` header.
     ApiKey,
-    /// `Authorization: Bearer`.
+    /// A token in the `Authorization: Bearer` header.
     BearerToken,
     /// A login token of `kubectl confman`.
     KubernetesLogin,
-    /// In the handshake.
+    /// A client certificate in the TLS handshake.
     ClientCertificate,
-    /// The operator's certificate.
+    /// The operator's client certificate.
     Courier,
-    /// None, where such may read.
+    /// No credential, if the cluster allows anonymous reads.
     Nothing,
 }
 
@@ -68,7 +71,7 @@ pub enum CredentialKind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RoleView {
-    /// The namespace.
+    /// The namespace in which the role applies.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
     /// `viewer`, `editor`, `publisher` or `admin`.
@@ -82,7 +85,7 @@ pub struct RoleView {
 pub struct HealthView {
     /// `ok`, `ready` or `not-ready`.
     pub status: String,
-    /// Why it is not.
+    /// Why the node is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }

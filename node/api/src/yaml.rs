@@ -1,27 +1,29 @@
-//! YAML of a JSON document: block style, the same members in the same order, and no plain scalar that any YAML reads otherwise.
+//! Converts JSON to block-style YAML that keeps the member order and reads the same in YAML 1.1 and 1.2.
 //!
-//! A string is written without quotes only if it is a plain word: it begins with a letter, `/` or `_`, has only letters,
-//! digits and `._/-`, and is none of the words that YAML 1.1 or 1.2 takes for a boolean or null. Everything else is in double
-//! quotes with every control, separator and surrogate escaped. So `no`, `1e3`, `0x1`, `2001-01-01` and `~` stay strings, also
-//! for readers of YAML 1.1. A number always has the form that both versions take for one.
+//! A string is left unquoted only if it is a plain word: it begins with a letter, `/` or `_`, has only letters, digits
+//! and `._/-`, and is not a boolean or null in either version. Any other string is double-quoted, with control
+//! characters, separators and surrogates escaped, so `no`, `1e3`, `0x1`, `2001-01-01` and `~` stay strings. Numbers are
+//! written in a form that both versions parse as a number.
 
 use std::fmt::Write as _;
 
 pub use crate::compat::yaml::*;
 use confman_core::json::{Json, JsonNode};
 
-/// Longest name, in bytes as written, before `:`. YAML readers stop looking for the `:` after 1024 characters.
+/// Longer keys, in bytes as written, use the explicit `? key` form: YAML parsers stop looking for `:` after 1024
+/// characters.
 const MAX_IMPLICIT_KEY_BYTES: usize = 256;
 
-/// Columns from which on arrays and objects stay on one line: indentation must not make a document many times larger.
+/// From this indentation on, collections use flow style, so that deep nesting cannot multiply a document's size.
 const MAX_BLOCK_INDENT: usize = 16;
 
-/// The YAML of JSON text. None if `json` is not JSON.
+/// Converts JSON text to YAML. Returns `None` if `json` is not valid JSON.
 pub fn from_json(json: &str) -> Option<String> {
     write(json, Multiline::Quoted)
 }
 
-/// Like [`from_json`], with text of several lines as block scalars, so that a diff of two files shows the changed line.
+/// Like [`from_json`], but writes multi-line strings as block scalars, so that a diff of two files shows the changed
+/// line.
 pub fn with_block_scalars(json: &str) -> Option<String> {
     write(json, Multiline::Block)
 }
@@ -45,7 +47,7 @@ fn write(json: &str, multiline: Multiline) -> Option<String> {
     Some(out)
 }
 
-/// Whether it goes on the line of its name.
+/// Returns `true` for scalars and empty collections, which go on the same line as their key.
 fn is_inline(json: &Json<'_>) -> bool {
     match &json.node {
         JsonNode::Plain | JsonNode::Text(_) => true,
@@ -63,7 +65,7 @@ fn write_inline(json: &Json<'_>, out: &mut String) {
     }
 }
 
-/// Writes an array or object that is not empty, its first line at the present place, the others indented.
+/// Writes a non-empty collection in block style: the first line at the current position, the others indented.
 fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
     match &json.node {
         JsonNode::Array(items) => {
@@ -98,14 +100,14 @@ fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut S
     }
 }
 
-/// The line of the first child was begun by its parent.
+/// Indents every child but the first, whose line the parent has already begun.
 fn begin_line(position: usize, indent: usize, out: &mut String) {
     if position > 0 {
         out.extend(std::iter::repeat_n(' ', indent));
     }
 }
 
-/// An array or object on one line.
+/// Writes a value on one line, in flow style.
 fn write_flow(json: &Json<'_>, out: &mut String) {
     match &json.node {
         JsonNode::Array(items) => {
@@ -141,7 +143,7 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
     }
 }
 
-/// Behind `- ` or `: `, two columns in.
+/// Writes the value that follows `- ` or an explicit `: `, indented by two more columns.
 fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
     if let Some(text) = block_text(json, multiline) {
         write_block_scalar(text, indent + 2, out);
@@ -153,7 +155,7 @@ fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut S
     }
 }
 
-/// Behind a name.
+/// Writes the colon and value that follow a key.
 fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
     if let Some(text) = block_text(json, multiline) {
         out.push_str(": ");
@@ -169,7 +171,7 @@ fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut 
     }
 }
 
-/// The text of `json` if it is written as a block scalar, which has no escapes.
+/// Returns the string if it should be a block scalar. Those have no escapes, so every character must be printable.
 fn block_text<'j>(json: &'j Json<'_>, multiline: Multiline) -> Option<&'j str> {
     let JsonNode::Text(text) = &json.node else {
         return None;
@@ -190,7 +192,7 @@ fn write_block_scalar(text: &str, indent: usize, out: &mut String) {
     }
 }
 
-/// A number needs a point before its exponent to be one in YAML 1.1, and a sign behind the `e`.
+/// Writes a number, boolean or null. YAML 1.1 needs a decimal point before an exponent, and a sign after the `e`.
 fn write_plain(text: &str, out: &mut String) {
     let is_number = text.starts_with(|first: char| first == '-' || first.is_ascii_digit());
     let Some((mantissa, exponent)) = text.split_once(['e', 'E']).filter(|_| is_number) else {
@@ -208,7 +210,7 @@ fn write_plain(text: &str, out: &mut String) {
     out.push_str(exponent);
 }
 
-/// Words that some version of YAML takes for something else than a string, in lower case.
+/// Words, in lower case, that some YAML version does not read as a string.
 const RESERVED: [&str; 10] = ["true", "false", "yes", "no", "on", "off", "y", "n", "null", "nan"];
 
 fn is_plain_word(text: &str) -> bool {
@@ -248,7 +250,8 @@ fn write_text(text: &str, out: &mut String) {
     out.push('"');
 }
 
-/// Printable by YAML 1.2 section 5.1, and neither a line break of YAML 1.1 nor a byte order mark nor a noncharacter.
+/// Returns `true` if YAML 1.2 (section 5.1) allows the character, and it is not a YAML 1.1 line break, byte order mark
+/// or noncharacter.
 fn is_printable(character: char) -> bool {
     let code = u32::from(character);
     let breaks = matches!(code, 0x85 | 0x2028 | 0x2029 | 0xfeff);
@@ -266,7 +269,7 @@ mod tests {
         from_json(&value.to_string()).expect("JSON has a form in YAML")
     }
 
-    /// Read by a parser that is none of ours.
+    /// Parses with an independent YAML implementation.
     fn read_back(yaml: &str) -> Value {
         serde_yaml::from_str(yaml).unwrap_or_else(|error| unreachable!("{error}: {yaml}"))
     }

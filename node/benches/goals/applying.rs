@@ -1,4 +1,4 @@
-//! What a direct write costs every replica once it is committed: the rules, the audit event, the rows.
+//! Benchmarks applying a committed direct write on a replica: rule evaluation, the audit event and the storage writes.
 
 use std::time::{Duration, Instant};
 
@@ -18,12 +18,11 @@ use confman_store::{EncodedProposal, StateMachine, StateReader};
 use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine as _;
 
-/// Writes that are committed together.
 const BATCH_SIZE: u64 = 64;
 const BATCHES: u64 = 1_001;
 const KEYS: u64 = 1_000;
 
-/// A leader that validates and applies what it is given, on a real store.
+/// A real store with the leader's validation, driven directly without Raft.
 pub(super) struct Replica {
     validator: Validator,
     state: StateReader,
@@ -33,7 +32,7 @@ pub(super) struct Replica {
     _directory: tempfile::TempDir,
 }
 
-/// The time of one write of 256 bytes, for each of many batches, under a schema.
+/// Returns, for each batch, the mean time to apply a 256-byte write to a namespace with a schema.
 pub(super) fn measure_apply() -> Vec<Duration> {
     let mut replica = Replica::new();
     let namespace = NamespacePath::parse("/bench").expect("a path");
@@ -42,7 +41,7 @@ pub(super) fn measure_apply() -> Vec<Duration> {
     let key = |number: u64| format!("key-{:06}", number % KEYS);
     let write = |number: u64| put(&namespace, &key(number), &format!("{number:0>256}"));
     let batch = |batch: u64| (batch * BATCH_SIZE..(batch + 1) * BATCH_SIZE).map(write).collect();
-    // Every key has a version before anything counts.
+    // Write every key once before measuring.
     let warm_up = KEYS / BATCH_SIZE + 1;
     for number in 0..warm_up {
         replica.apply(batch(number));
@@ -60,7 +59,7 @@ pub(super) fn measure_apply() -> Vec<Duration> {
 }
 
 impl Replica {
-    /// A new cluster without review.
+    /// Creates a cluster that does not require approval.
     pub(super) fn new() -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(directory.path(), &confman_store::Options::default()).expect("the store opens");
@@ -78,7 +77,7 @@ impl Replica {
         replica
     }
 
-    /// Validates `commands` as the leader does, then measures how long it takes to apply them.
+    /// Validates `commands` as the leader would, applies them, and returns the time taken by the apply step alone.
     pub(super) fn apply(&mut self, commands: Vec<Command>) -> Duration {
         let entries = commands.into_iter().map(|command| self.validate(command)).collect();
         self.commit(entries)
@@ -92,7 +91,7 @@ impl Replica {
         started.elapsed()
     }
 
-    /// The number of the live version of a key.
+    /// Returns the live version number of `key`, or 0.
     pub(super) fn version(&self, namespace: &NamespacePath, key: &str) -> u64 {
         let live = self.state.live(namespace, &ConfigKey::parse(key).expect("a key"));
         live.expect("the state can be read").map_or(0, |live| live.number)

@@ -1,4 +1,5 @@
-//! What a change above many namespaces costs: the leader's validation, which runs beside other writes, and apply, which does not.
+//! Benchmarks a write that many namespaces inherit. Validation, which runs concurrently with other writes, is timed
+//! separately from apply, which does not.
 
 use std::time::{Duration, Instant};
 
@@ -8,18 +9,19 @@ use serde_json::json;
 use crate::applying::{Replica, create_namespace, put};
 
 const SCHEMAS: usize = 50;
-/// Keys of the parent, and of each descendant.
+/// Number of keys in the parent. Each descendant has `OWN_KEYS` of its own.
 const INHERITED_KEYS: usize = 300;
 const OWN_KEYS: usize = 10;
 const WRITES: usize = 31;
 
-/// The time of each write.
+/// One sample per write.
 pub(super) struct WriteTimings {
     pub(super) validation: Vec<Duration>,
     pub(super) apply: Vec<Duration>,
 }
 
-/// Writes one key that all `descendants` inherit. Each binds one of 50 schemas; an `is_cross_key` one sees its whole view.
+/// Repeatedly writes a key that all `descendants` inherit. Each descendant binds one of 50 schemas; with
+/// `is_cross_key`, the schemas have rules that span several keys.
 pub(super) fn measure_inherited_write(descendants: usize, is_cross_key: bool) -> WriteTimings {
     let mut replica = Replica::new();
     let path = |text: &str| NamespacePath::parse(text).expect("a path");

@@ -1,4 +1,5 @@
-//! What a node decides without disk and network, each beside its goal: docs/reference/benchmarks.md says what the figures mean.
+//! Microbenchmarks of the node's CPU work, each compared with its performance goal. `docs/reference/benchmarks.md`
+//! explains the figures.
 
 mod applying;
 mod descendants;
@@ -20,9 +21,9 @@ use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
 use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
 
-/// How often a batch is timed.
+/// Number of timed batches per benchmark.
 const BATCHES: usize = 301;
-/// How long a batch lasts at least: the clock's own cost does not count then.
+/// Batches run at least this long, so that the cost of reading the clock is negligible.
 const MIN_BATCH_DURATION: Duration = Duration::from_millis(2);
 
 fn main() {
@@ -45,7 +46,7 @@ fn main() {
     }
 }
 
-/// A new value of a key becomes JSON, its schema comes from the cache, and the change is judged.
+/// Benchmarks validating one value: conversion to JSON, the schema cache lookup and the validation itself.
 fn bench_validation() {
     let (cache, schema, text) = (SchemaCache::default(), schema(), value());
     let digest = Digest::of(schema.as_bytes());
@@ -63,7 +64,7 @@ fn bench_validation() {
     measure(&what, Duration::from_micros(100), || drop(black_box(validate())));
 }
 
-/// A schema of about 200 lines: eleven kinds of settings with several rules each.
+/// Builds a schema of about 200 lines: eleven settings with several rules each.
 fn schema() -> String {
     let setting = json!({
         "type": "object",
@@ -80,7 +81,7 @@ fn schema() -> String {
     serde_json::to_string_pretty(&schema).expect("a JSON value is JSON")
 }
 
-/// A value of 10,000 bytes at least that satisfies it.
+/// Builds a value of at least 10,000 bytes that satisfies `schema`.
 fn value() -> String {
     let setting =
         |number| json!({ "host": format!("host-{number}.example.com"), "port": 8_000 + number, "tag": "blue-1" });
@@ -96,8 +97,8 @@ fn setting_name(number: u32) -> String {
     format!("setting-{number}")
 }
 
-/// One question by somebody in `groups` groups, answered by the namespaces in memory: nearest to root, nothing cut, and
-/// only the last subject of all gives the role.
+/// Benchmarks a worst-case in-memory permission check for a user in `groups` groups: no namespace disables inheritance,
+/// and only the last group has a role, at the root.
 fn bench_permission(what: &str, depth: usize, groups: usize) {
     let path = |length: usize| match length {
         0 => NamespacePath::root(),
@@ -128,7 +129,7 @@ fn bench_permission(what: &str, depth: usize, groups: usize) {
     });
 }
 
-/// A namespace where ten people have roles, and `viewer` is one of the viewers.
+/// Builds a namespace with three users per role, plus `viewer` as a viewer.
 fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
     let user_ca = |role: Role| {
         let user_ca = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
@@ -143,7 +144,7 @@ fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
     stored_namespace(path, governance)
 }
 
-/// Times batches of `once` for [`report`].
+/// Times batches of calls to `once` and passes the per-call times to [`report`].
 fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
     let mut batch = |calls: u32| {
         let started = Instant::now();
@@ -157,7 +158,7 @@ fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
     report(what, goal, (0..BATCHES).map(|_| batch(calls) / calls).collect());
 }
 
-/// Prints the median of `times` beside `goal`, and what nine of ten stay below.
+/// Prints the median and 90th percentile of `times`, and whether the median meets `goal`.
 fn report(what: &str, goal: Duration, mut times: Vec<Duration>) {
     times.sort_unstable();
     let (median, p90) = (times[times.len() / 2], times[times.len() * 9 / 10]);
@@ -167,7 +168,7 @@ fn report(what: &str, goal: Duration, mut times: Vec<Duration>) {
     ));
 }
 
-#[expect(clippy::print_stdout, reason = "the figures are what the program is for")]
+#[expect(clippy::print_stdout, reason = "printing the results is the benchmark's purpose")]
 fn print(line: &str) {
     println!("{line}");
 }

@@ -1,4 +1,4 @@
-//! Serves the web console from the binary, for nodes and for `kubectl confman ui`.
+//! Serves the web console from files embedded in the binary, for nodes and for `kubectl confman ui`.
 
 mod login;
 
@@ -12,13 +12,13 @@ use http::{HeaderMap, Response, StatusCode};
 
 pub use self::login::{Login, Provider, SampleUser};
 
-/// Where the console is served.
+/// The URL path under which the console is served.
 pub const PREFIX: &str = "/ui/";
 
 /// Name, content and gzip copy of each built file.
 const FILES: &[(&str, &[u8], &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
 const INDEX_PAGE: &str = "index.html";
-/// Stands in the page for the nonce that lets libraries add styles.
+/// Replaced in the page by the Content Security Policy nonce that lets libraries add styles.
 const NONCE_PLACEHOLDER: &str = "__CSP_NONCE__";
 
 /// The response to a `GET` of `path`. Any path outside [`PREFIX`] redirects to it.
@@ -32,7 +32,7 @@ pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes
         Some(name) => match find_file(name).filter(|_| name != INDEX_PAGE) {
             Some(found) => file_response(name, found, headers, login),
             None if name.starts_with("assets/") => Some(empty_response(StatusCode::NOT_FOUND)),
-            // Every view has a URL of its own.
+            // Client-side routing: every other path is a view, and gets the index page.
             None => index_response(login),
         },
     };
@@ -46,7 +46,8 @@ pub fn redirect(location: &str) -> Response<Bytes> {
     response.unwrap_or_else(|_| empty_response(StatusCode::INTERNAL_SERVER_ERROR))
 }
 
-/// The `Host` header, if it names the loopback. A site whose DNS name resolves to the loopback sends its own name.
+/// Returns the `Host` header if it names the loopback interface. This detects DNS rebinding: a site whose name resolves
+/// to loopback still sends its own name.
 pub fn loopback_host(headers: &HeaderMap) -> Option<&str> {
     let host = headers.get(HOST)?.to_str().ok()?;
     let is_port = |port: &str| port.parse::<u16>().is_ok();
@@ -54,7 +55,7 @@ pub fn loopback_host(headers: &HeaderMap) -> Option<&str> {
     matches!(name.map_or(host, |(name, _)| name), "127.0.0.1" | "localhost" | "[::1]").then_some(host)
 }
 
-/// A file, and its gzip copy if there is one.
+/// Returns a file's content, and its gzip copy if there is one.
 fn find_file(name: &str) -> Option<(Bytes, Option<Bytes>)> {
     // Lets the console be developed without compiling Rust.
     if cfg!(debug_assertions)

@@ -1,24 +1,23 @@
-//! `/ui/config.json`: how the console logs in.
+//! The content of `/ui/config.json`, which tells the console how users log in.
 
 use serde::Serialize;
 
-/// Who serves the console, and so how people log in.
+/// The login methods that the console offers, which depend on what serves it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "mode", rename_all = "camelCase")]
 pub enum Login {
-    /// A node: OIDC, or a pasted token.
+    /// Served by a node: OIDC, or a pasted token.
     Node {
         /// The issuers that have a client for the console.
         providers: Vec<Provider>,
     },
-    /// `confman-node dev`: also a switch between the sample users.
+    /// Served by `confman-node dev`: also a switch between sample users.
     Dev {
         /// The issuers that have a client for the console.
         providers: Vec<Provider>,
-        /// The sample users.
         users: Vec<SampleUser>,
     },
-    /// `kubectl confman ui`: the kubeconfig's user.
+    /// Served by `kubectl confman ui`: acts as the kubeconfig's user.
     Kubectl {
         /// Name of the kubeconfig context.
         context: String,
@@ -29,25 +28,22 @@ pub enum Login {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Provider {
-    /// Its realm.
+    /// The issuer's realm.
     pub name: String,
-    /// Its issuer URL.
     pub issuer: String,
-    /// The console's public client.
+    /// ID of the console's public OIDC client.
     pub client_id: String,
-    /// The scopes to request.
     pub scopes: Vec<String>,
-    /// URLs on the other origins that the login calls.
+    /// URLs on other origins that the browser must reach during login.
     #[serde(skip)]
     pub origins: Vec<String>,
 }
 
-/// A user of dev mode.
+/// A sample user in dev mode.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct SampleUser {
-    /// Their name.
     pub name: String,
-    /// A bearer token.
+    /// The bearer token that logs in as this user.
     pub token: String,
 }
 
@@ -65,7 +61,8 @@ impl Login {
     }
 }
 
-/// The origin of an https URL; none if it could add a directive or a wildcard to the policy.
+/// Returns the origin of an https URL, or `None` if it could inject a directive or wildcard into the Content Security
+/// Policy.
 fn origin(url: &str) -> Option<&str> {
     const SCHEME: &str = "https://";
     let host = url.strip_prefix(SCHEME)?.split('/').next()?;

@@ -1,12 +1,12 @@
-//! Roles, actions, and the one table that says which role may do what.
+//! Roles, actions, and the permission table that maps one to the other.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
-/// What a principal holds in a config namespace. Roles only add up; there is no denial.
-// Read as text, not as an enum: only then can a wrong subject be reported with the role that it was given.
+/// A principal's role in a config namespace. Roles are additive; there are no deny rules.
+// Deserialized through `String`, not as an enum, so that the error for an invalid subject can name its role.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
 )]
@@ -15,11 +15,11 @@ use strum::VariantArray;
 pub enum Role {
     /// Reads published values.
     Viewer,
-    /// Also drafts and submits.
+    /// Viewer rights, plus editing drafts and submitting requests.
     Editor,
-    /// Also approves, rejects, publishes and rolls back.
+    /// Editor rights, plus approving, rejecting, publishing and rolling back.
     Publisher,
-    /// Also manages roles, schema and workflow, and deletes the namespace.
+    /// Publisher rights, plus managing roles, schema and workflow, and deleting the namespace.
     Admin,
 }
 
@@ -28,15 +28,13 @@ impl Role {
     pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
-/// What is attempted.
+/// An operation that requires a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
     /// Read published values, requests and audit.
     ReadPublished,
-    /// Read drafts.
     ReadDrafts,
-    /// Create or edit a draft.
     EditDraft,
     /// Submit a change for review.
     Submit,
@@ -48,15 +46,14 @@ pub enum Action {
     Rollback,
     /// Change roles, schema, workflow or inheritance.
     Govern,
-    /// Delete the namespace.
     DeleteNamespace,
 }
 
 impl Action {
-    /// Every action, in the order of the table.
+    /// Every action, in declaration order.
     pub const ALL: [Self; 9] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// The weakest role that may do it; stronger roles may too.
+    /// The weakest role that allows this action.
     pub const fn least_role(self) -> Role {
         match self {
             Self::ReadPublished => Role::Viewer,
@@ -92,7 +89,7 @@ impl fmt::Display for Action {
     }
 }
 
-/// The permission table: may `role` do `action`?
+/// Returns whether `role` allows `action`.
 pub fn allows(role: Role, action: Action) -> bool {
     role >= action.least_role()
 }

@@ -1,4 +1,4 @@
-//! API keys that the cluster itself keeps: who may use them until when, and for what. Never the key: only its hash.
+//! API keys issued by the cluster, with their scope and expiry. Only a key's hash is stored, never the key.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,65 +11,58 @@ const NAME_FORMAT: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?, after the path 
      teams/a/reader; 256 bytes at most";
 const ENVIRONMENT_FORMAT: &str = "[A-Za-z0-9-]{1,16}";
 
-/// One key. Its rights come from roles given to `key:NAME`, narrowed by its scope.
+/// A stored API key. Its rights come from the roles granted to `key:NAME`, narrowed by its scope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ApiKeyRecord {
-    /// Unique and stable: 1 to 63 of `[a-z0-9._-]`, letters or digits at the ends; before it the path of the namespace in its
-    /// scope, as in `teams/a/reader`. So nobody uses up names that others may want.
+    /// Unique and stable: 1 to 63 of `[a-z0-9._-]`, starting and ending with a letter or digit. It is prefixed with the
+    /// scope's namespace, as in `teams/a/reader`, so that one team cannot use up another's names.
     pub name: String,
-    /// SHA-256 of the text of the key.
+    /// SHA-256 of the key's text.
     pub hash: Digest,
     /// The `ENV` of `confman_ENV_RANDOM`: 1 to 16 letters, digits or dashes.
     pub environment: String,
-    /// What the key is for at all.
     #[serde(default)]
     pub scope: KeyScope,
-    /// Who issued it.
     pub created_by: Principal,
-    /// Proposal time of its issue.
+    /// Proposal time of the command that issued the key.
     pub created_at: Timestamp,
-    /// From this time on it is refused; none: never.
+    /// `None` if the key never expires.
     #[serde(default)]
     pub expires_at: Option<Timestamp>,
-    /// Since when it is refused for good.
+    /// Once set, the key is rejected permanently.
     #[serde(default)]
     pub revoked_at: Option<Timestamp>,
 }
 
-/// What a key is for at most; its roles may allow less, never more.
+/// An upper bound on an API key's rights. Its roles may allow less, never more.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct KeyScope {
-    /// Only this namespace and those below it; none: all.
+    /// Limits the key to this namespace and its descendants. `None` covers all namespaces.
     pub namespace: Option<NamespacePath>,
-    /// True: only reads.
     pub read_only: bool,
 }
 
-/// Why a known key is not accepted.
+/// Why a stored API key is no longer accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InactiveKeyError {
-    /// Its time is over.
     #[error("the API key expired at {0}")]
     Expired(Timestamp),
-    /// Somebody withdrew it.
     #[error("the API key was revoked at {0}")]
     Revoked(Timestamp),
 }
 
-/// A field of [`ApiKeyRecord`] that breaks its limit.
+/// An invalid field of an [`ApiKeyRecord`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field} must be {limit}")]
 pub struct ApiKeyError {
-    /// Which.
     pub field: &'static str,
-    /// What it must be.
+    /// The constraint that the field violates.
     pub limit: &'static str,
 }
 
 impl KeyScope {
-    /// True if the scope covers `path`.
     pub fn covers(&self, path: &NamespacePath) -> bool {
         match &self.namespace {
             Some(top) => top == path || path.is_below(top),
@@ -77,14 +70,14 @@ impl KeyScope {
         }
     }
 
-    /// True if the scope leaves everything to the roles.
+    /// Returns whether the scope adds no restriction to the key's roles.
     pub fn is_unlimited(&self) -> bool {
         *self == Self::default()
     }
 }
 
 impl ApiKeyRecord {
-    /// Whether the key is accepted at `now`.
+    /// Checks that the key is neither revoked nor expired at `now`.
     pub fn check(&self, now: Timestamp) -> Result<(), InactiveKeyError> {
         if let Some(time) = self.revoked_at {
             return Err(InactiveKeyError::Revoked(time));
@@ -95,12 +88,12 @@ impl ApiKeyRecord {
         }
     }
 
-    /// Who the key acts as.
+    /// The principal that the key authenticates as.
     pub fn principal(&self) -> Principal {
         Principal::api_key(&self.name)
     }
 
-    /// The name behind the path of the scope; none if another path is there.
+    /// The name without the scope's path prefix, or `None` if it lacks that prefix.
     fn unprefixed_name(&self) -> Option<&str> {
         match &self.scope.namespace {
             Some(path) if !path.is_root() => {
@@ -111,7 +104,7 @@ impl ApiKeyRecord {
         }
     }
 
-    /// Checks every field against its limit.
+    /// Validates the name, the environment and the expiry time.
     pub fn validate(&self) -> Result<(), ApiKeyError> {
         let reject = |field, limit| Err(ApiKeyError { field, limit });
         if self.name.len() > Principal::MAX_NAME_BYTES || !self.unprefixed_name().is_some_and(is_valid_name) {

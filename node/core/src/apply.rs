@@ -1,4 +1,13 @@
-//! Runs one committed proposal on the state.
+//! The state machine: applies one committed proposal and returns the rows to write.
+//!
+//! Every replica calls [`apply`] for each proposal in the Raft log:
+//!
+//! 1. `idempotency` returns the stored outcome if the proposal retries an earlier write.
+//! 2. `commands` dispatches to the command's handler, which identifies and authorizes the caller.
+//! 3. The handler checks the rules: `workflow` for requests, `governance` for settings, `validation` for schemas.
+//! 4. `journal` collects the changed rows, audit events and webhook deliveries.
+//!
+//! Nothing here writes. The store commits the returned changes atomically.
 
 mod caller;
 mod commands;
@@ -21,23 +30,23 @@ use crate::outcome::{Outcome, Rejection};
 use crate::proposal::Proposal;
 use crate::state::{Change, StateView};
 
-/// The result of one committed proposal. A rejected one has no changes.
+/// The state transition of one committed proposal: its result and the rows to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transition {
-    /// Accepted or refused; both are answers, not errors.
+    /// A rejection is a normal result, not a failure of the node.
     pub result: Result<Outcome, Rejection>,
-    /// Rows to write, in order, atomically with `last_applied`. Empty when refused or when nothing had to change.
+    /// Rows to write in order, atomically with `last_applied`. Empty for a rejection or a no-op.
     pub changes: Vec<Change>,
 }
 
-/// What a command comes to when nothing speaks against it.
+/// The outcome and row changes of an accepted command.
 pub(crate) struct StateUpdate {
     outcome: Outcome,
     changes: Vec<Change>,
 }
 
 impl StateUpdate {
-    /// The state is already as asked for; repeating a command changes nothing.
+    /// A no-op, for a command whose desired state already exists, such as a retry.
     fn unchanged(outcome: Outcome) -> Self {
         Self {
             outcome,
@@ -46,12 +55,12 @@ impl StateUpdate {
     }
 }
 
-/// Applies `proposal`, committed at `at`, to the state that `view` shows.
+/// Applies `proposal`, committed at `position`, to the state in `view`.
 ///
-/// Pure: the same view, position and proposal give the same answer on every replica.
+/// Deterministic: the same view, position and proposal give the same result on every replica.
 ///
 /// # Errors
-/// Only when the view could not be read; the node must stop then.
+/// Only if `view` could not be read. The node must then stop.
 pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal) -> Result<Transition, V::Error> {
     let context = Context::new(view, position, proposal)?;
     let result = match idempotency::replay(&context, proposal) {
@@ -73,10 +82,10 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
     }
 }
 
-/// What `proposal` would come to at `at`, ignoring which channels are open. Its changes are dropped.
+/// Evaluates `proposal` at `position` and discards its changes. Ignores which channels are open for submitting.
 ///
 /// # Errors
-/// Only when the view could not be read.
+/// Only if `view` could not be read.
 pub fn dry_run<V: StateView>(
     view: &V,
     position: LogPosition,

@@ -1,4 +1,4 @@
-//! One immutable event per transition of a governed thing, chained by hashes.
+//! The audit log: one immutable, hash-chained event for each governed change.
 
 mod chain;
 
@@ -14,7 +14,7 @@ use crate::publish_request::{Operation, RequestState, Terms};
 
 pub use self::chain::{Chain, ChainError, verify};
 
-/// What happened. The text form is stable and part of the hash.
+/// The kind of an audit event. The serialized name is stable and part of the hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AuditAction {
     /// The cluster was bootstrapped.
@@ -23,126 +23,115 @@ pub enum AuditAction {
     /// A stamp key was added or retired.
     #[serde(rename = "stamp-key.registered")]
     StampKeyRegistered,
-    /// A namespace came into being.
     #[serde(rename = "namespace.created")]
     NamespaceCreated,
     /// A namespace's settings changed.
     #[serde(rename = "namespace.updated")]
     NamespaceUpdated,
-    /// A namespace's object went away; its values stay.
+    /// A namespace's `ConfigNamespace` object was deleted; its values stay.
     #[serde(rename = "namespace.released")]
     NamespaceReleased,
-    /// A request was opened.
+    /// A publish request was opened.
     #[serde(rename = "request.submitted")]
     RequestSubmitted,
     /// An approval was counted.
     #[serde(rename = "request.approved")]
     RequestApproved,
-    /// A request was rejected.
     #[serde(rename = "request.rejected")]
     RequestRejected,
-    /// A request was withdrawn.
     #[serde(rename = "request.withdrawn")]
     RequestWithdrawn,
-    /// A request was superseded.
     #[serde(rename = "request.superseded")]
     RequestSuperseded,
     /// A reviewed value went live.
     #[serde(rename = "config.published")]
     ConfigPublished,
-    /// A value went live, or a key was deleted, without review, where the namespace allows it.
+    /// A key was written or deleted without review, in a namespace that allows it.
     #[serde(rename = "config.unreviewed")]
     ConfigUnreviewed,
-    /// An earlier version went live again: without review where the namespace allows it, or by the undo of the event's request.
+    /// An earlier version was republished, by an instant rollback or by the undo of the event's request.
     #[serde(rename = "config.rolled-back")]
     ConfigRolledBack,
-    /// A draft was written.
     #[serde(rename = "draft.updated")]
     DraftUpdated,
-    /// A draft was thrown away, or became a version.
     #[serde(rename = "draft.deleted")]
     DraftDeleted,
-    /// A namespace was deleted.
     #[serde(rename = "namespace.deleted")]
     NamespaceDeleted,
-    /// Description, tags, pins or `final` of a key changed.
+    /// A key's description, tags, pins or `final` flag changed.
     #[serde(rename = "entry.described")]
     EntryDescribed,
     /// A revision of a schema was stored.
     #[serde(rename = "schema.stored")]
     SchemaStored,
-    /// What can authenticate a person changed.
+    /// The identity settings changed.
     #[serde(rename = "identity.updated")]
     IdentityUpdated,
-    /// What governs the cluster as a whole was changed by its `ConfmanCluster` object.
+    /// The `ConfmanCluster` object changed the cluster-wide governance.
     #[serde(rename = "cluster.governed")]
     ClusterGoverned,
-    /// An API key was issued.
     #[serde(rename = "api-key.issued")]
     ApiKeyIssued,
-    /// An API key was revoked.
     #[serde(rename = "api-key.revoked")]
     ApiKeyRevoked,
-    /// A live value became older than its schema allows.
+    /// A live value became due for rotation under its schema.
     #[serde(rename = "rotation.due")]
     RotationDue,
-    /// The cluster was made of what another one had left.
+    /// The cluster was recovered from another cluster's volume or backup.
     #[serde(rename = "cluster.recovered")]
     ClusterRecovered,
 }
 
-/// Who did it.
+/// The actor of an audit event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditActor {
-    /// The principal: the person, where the login is an alias of one.
+    /// The principal after alias resolution.
     pub principal: Principal,
-    /// The login, where it is another than the principal.
+    /// The login, if it differs from `principal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Principal>,
-    /// The groups that gave the right to it, as the stamp names them; none where the principal itself holds the role.
+    /// The actor's groups that authorized the action. Empty if no group grants the role.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub groups: BTreeSet<Principal>,
-    /// Id of the stamp key that signed the person's intent, where one did.
+    /// ID of the key that signed the actor's stamp, if there was one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamp_key_id: Option<String>,
-    /// Peer address, where there was one.
+    /// The client's address, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<String>,
 }
 
-/// What it was done to.
+/// The namespace or key that an audit event is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditResource {
-    /// Config namespace.
     pub namespace: NamespacePath,
-    /// Key, for changes of a key.
+    /// `None` for events about the namespace or about several keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<ConfigKey>,
 }
 
-/// What changed, by digest; the values are in the versions named. Of a namespace: [`crate::namespace::governance_digest`] of
-/// its fields, with roles and workflow, and at bootstrap with the admins and the workflow floor of `/`.
+/// What an event changed, as digests; the values are in the named versions. For a namespace the digest is
+/// [`crate::namespace::governance_digest`], which covers roles and workflow, including the admins and workflow floor of
+/// `/` at bootstrap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditChange {
-    /// Version that was live before.
+    /// The live version before the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<u64>,
-    /// Version that is live now.
+    /// The live version after the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_version: Option<u64>,
-    /// Digest before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_digest: Option<Digest>,
-    /// Digest now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_digest: Option<Digest>,
 }
 
 impl AuditChange {
-    /// `new` replaces the version that was `live`.
+    /// The change in which `new` replaces the `live` version.
     pub(crate) fn from_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
         Self {
             previous_version: live.map(|version| version.number),
@@ -153,43 +142,42 @@ impl AuditChange {
     }
 }
 
-/// Which request it belongs to.
+/// The publish request that an audit event belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditWorkflow {
-    /// The request.
     pub request_id: RequestId,
-    /// Its state after the event.
+    /// The request's state after the event.
     pub state: RequestState,
     /// Content digest that was submitted, approved or rejected.
     pub digest: Digest,
-    /// What the request does to its key: a part of what `digest` is made of.
+    /// The operation on the key. An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<Operation>,
-    /// Live version at submission, 0 for none: a part of what `digest` is made of.
+    /// The base version at submission, 0 for none. An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_version: Option<u64>,
-    /// Version that a rollback goes back to: a part of what `digest` is made of.
+    /// The version that a rollback restores. An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// Approvals that it needs: by the policy at submission and by that at this event, the stricter of them.
+    /// Approvals required, by the stricter of the policies at submission and at this event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required_approvals: Option<u8>,
-    /// Whose approval cannot count: the requester, and everyone who made the content.
+    /// The principals who may not approve: the requester and every author of the content.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub contributors: BTreeSet<Principal>,
-    /// Of a change set: how many keys it changes.
+    /// For a change set, the number of keys that it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_size: Option<u32>,
-    /// Of the event that publishes a key of a change set: which of them it is, from 1 to `set_size`.
+    /// For the event that publishes one key of a change set, that key's position, from 1 to `set_size`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_position: Option<u32>,
-    /// The terms of the request: a part of what `digest` is made of.
+    /// The request's terms. An input of `digest`.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
 }
 
-/// One event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of the event without `hash`.
+/// An audit event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of all other fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditEvent {
@@ -197,64 +185,54 @@ pub struct AuditEvent {
     pub id: String,
     /// Position of the log entry.
     pub position: LogPosition,
-    /// 0, 1, … among the events of one log entry.
+    /// Zero-based position among the events of one log entry.
     pub seq: u32,
     /// Proposal time, never before the previous event's.
     pub time: Timestamp,
-    /// What happened.
     pub action: AuditAction,
-    /// Who did it.
     pub actor: AuditActor,
-    /// To what.
     pub resource: AuditResource,
-    /// What changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<AuditChange>,
-    /// Under which request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workflow: Option<AuditWorkflow>,
     /// Short human note, e.g. the requester's reason or the reviewer's comment; at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
-    /// W3C trace id of the call that caused it.
+    /// W3C trace ID of the HTTP request that caused the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace_id: Option<String>,
-    /// Hash of the event before; 64 zeros for the first.
+    /// Hash of the previous event; 64 zeros for the first.
     pub previous_hash: Digest,
-    /// Hash of this event.
     pub hash: Digest,
 }
 
-/// An event that is not shown, only its place in the chain: what a partial export has instead of it. Its hash is that of
-/// the whole event, so the chain holds, and whoever sees the event later can tell that it is this one.
+/// Stands in for a hidden event in a partial export. It carries the full event's hash, so the chain still verifies and
+/// the event can be matched to it later.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditStub {
-    /// As of the event.
     pub id: String,
-    /// As of the event.
     pub position: LogPosition,
-    /// As of the event.
     pub seq: u32,
-    /// As of the event.
     pub previous_hash: Digest,
-    /// As of the event.
     pub hash: Digest,
 }
 
-/// Where the chain ends: replicated beside the events.
+/// The end of the audit chain, replicated alongside the events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditHead {
     /// Number of events so far.
     pub count: u64,
-    /// Hash of the last; 64 zeros before the first.
+    /// Hash of the last event; 64 zeros before the first.
     pub hash: Digest,
-    /// Time of the last.
+    /// Time of the last event.
     pub time: Timestamp,
 }
 
-/// An event without its hash. Its members are in canonical order already: every write has an event, on every replica.
+/// An event without its hash. The fields are declared in canonical order to avoid sorting, since every replica hashes
+/// an event for every write.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct AuditHashInput<'a> {
@@ -277,7 +255,7 @@ struct AuditHashInput<'a> {
 }
 
 impl Default for AuditHead {
-    /// Before the first event.
+    /// The head of an empty chain.
     fn default() -> Self {
         Self {
             count: 0,
@@ -288,7 +266,7 @@ impl Default for AuditHead {
 }
 
 impl AuditEvent {
-    /// The id of the event `seq` of the log entry `index`.
+    /// Formats the ID of event number `seq` of the log entry at `index`.
     pub fn id_of(index: u64, seq: u32) -> String {
         format!("evt_{index}_{seq}")
     }
@@ -329,7 +307,7 @@ impl AuditEvent {
         })
     }
 
-    /// The event without what it says.
+    /// Returns the stub that replaces this event in a partial export.
     pub fn stub(&self) -> AuditStub {
         AuditStub {
             id: self.id.clone(),

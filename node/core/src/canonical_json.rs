@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use crate::json::{Json, JsonNode, Member, NotJson};
 
-/// Deepest nesting that has a canonical form.
+/// Maximum nesting depth that can be canonicalized.
 pub(crate) const MAX_DEPTH: usize = 64;
 
 /// Why a text has no canonical form.
@@ -21,11 +21,11 @@ pub(crate) enum Error {
     TooDeep,
 }
 
-/// Canonical JSON of one of our own types. Whole numbers that a double would round stay digit for digit, so that every
-/// number that someone may send has a digest.
+/// Serializes one of Confman's own types as canonical JSON. Integers that a double would round keep all their digits,
+/// so that any number a client sends has a digest.
 ///
 /// # Panics
-/// If the type does not serialise to I-JSON: a mistake in the type, caught by its first test.
+/// If the type does not serialise to I-JSON. That is a bug in the type, which its first test catches.
 pub fn canonical_json(value: &impl Serialize) -> String {
     if let Some(written) = one_pass::write(value) {
         return written;
@@ -37,12 +37,12 @@ pub fn canonical_json(value: &impl Serialize) -> String {
     out
 }
 
-/// Canonical JSON of foreign JSON text.
+/// Canonicalizes externally supplied JSON text.
 pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
     canonicalize_with(text, write_number)
 }
 
-/// Canonical JSON of a schema, whose bounds may be numbers that no value can be.
+/// Canonicalizes a schema, whose numeric bounds may be numbers that are not allowed in values.
 pub(crate) fn canonicalize_schema(text: &str) -> Result<String, Error> {
     canonicalize_with(text, write_bound)
 }
@@ -74,7 +74,7 @@ fn nearest_double(raw: &str) -> Result<String, Error> {
 fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error> {
     let json = Json::read(text).map_err(|error| match error {
         NotJson::TooDeep => Error::TooDeep,
-        // The other parser says where the mistake is. It passes over what escapes in a string stand for.
+        // Reparse with `serde_json` to locate the error. `RawValue` does not decode the escapes in strings.
         NotJson::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
             // A full parse names more causes, such as a trailing comma.
             Err(error) => serde_json::from_str::<serde_json::Value>(text)
@@ -89,7 +89,7 @@ fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error>
     Ok(out)
 }
 
-/// Writes a number in canonical form, or says why it has none.
+/// Writes a number in canonical form, or fails if it has none.
 type NumberWriter = fn(&str, &mut String) -> Result<(), Error>;
 
 fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &mut String) -> Result<(), Error> {
@@ -149,16 +149,19 @@ fn sorted_members<'m, 't>(members: &'m [Member<'t>]) -> Result<Vec<&'m Member<'t
     }
 }
 
-#[expect(clippy::ptr_arg, reason = "a borrowed text was written without an escape")]
+#[expect(
+    clippy::ptr_arg,
+    reason = "the `Cow` variant tells whether the string needs escaping"
+)]
 fn write_string(text: &Cow<'_, str>, out: &mut String) {
     match text {
-        // It was written without an escape, and needs none.
+        // A borrowed string had no escapes in the source, so it needs none.
         Cow::Borrowed(text) => {
             out.push('"');
             out.push_str(text);
             out.push('"');
         }
-        // serde_json escapes exactly what RFC 8785 section 3.2.2.2 asks for.
+        // `serde_json` escapes exactly what RFC 8785 section 3.2.2.2 requires.
         Cow::Owned(text) => out.push_str(&serde_json::Value::from(text.as_str()).to_string()),
     }
 }
@@ -186,8 +189,8 @@ fn write_number(raw: &str, out: &mut String) -> Result<(), Error> {
     Ok(())
 }
 
-/// True for a fraction as programs print a double, with up to 17 significant digits: `0.10000000000000001` is `0.1`.
-/// Rounding it changes no digit before the point.
+/// Returns whether `raw` is a fraction printed from a double, with up to 17 significant digits: `0.10000000000000001`
+/// is `0.1`. Rounding it changes no digit before the point.
 fn is_printed_double(raw: &str, double: f64) -> bool {
     let is_short_fraction = decimal(raw).is_some_and(|(_, digits, exponent)| digits.len() <= 17 && exponent < 0);
     is_short_fraction && double.is_normal() && double.fract() != 0.0 && double.abs() < 1e15

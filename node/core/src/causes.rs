@@ -1,9 +1,9 @@
-//! Errors as people read them: what failed, and what caused it.
+//! Formats an error together with its chain of sources.
 
 use std::error::Error;
 
-/// The text of `error` with those of its causes, on one line. What was said already is left out: errors of other
-/// libraries often repeat their cause.
+/// Formats `error` and its sources on one line. Skips text that is already there, since errors of other libraries often
+/// repeat their source.
 pub fn with_causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

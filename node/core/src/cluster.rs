@@ -1,4 +1,4 @@
-//! The record of the cluster itself: who it is, where it was declared, what governs it, and the keys whose stamps it trusts.
+//! The replicated cluster record: its ID, version, cluster-wide governance, recoveries and trusted stamp keys.
 
 use std::collections::BTreeSet;
 
@@ -13,11 +13,11 @@ use crate::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, Workflow};
 use crate::principal::Principal;
 
-/// Written once by `InitialiseCluster`; its presence means the cluster is bootstrapped.
+/// The cluster's own record. `InitialiseCluster` creates it, so its presence means that the cluster is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterRecord {
-    /// Identity of the cluster, part of every digest and stamp.
+    /// Part of every content digest and stamp, which ties them to this cluster.
     pub cluster_id: ClusterId,
     /// Kubernetes namespace of the `ConfmanCluster`: the only one that may declare config namespaces without a delegation.
     pub kubernetes_namespace: String,
@@ -25,49 +25,50 @@ pub struct ClusterRecord {
     pub name: String,
     /// Proposal time of the bootstrap.
     pub initialised_at: Timestamp,
-    /// What can authenticate a person, and who is one.
+    /// How logins are authenticated, and which of them count as people.
     #[serde(default)]
     pub identity: Identity,
-    /// How often, and when, it was made from what another cluster had left, the oldest first.
+    /// The recoveries that this cluster's state has been through, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recoveries: Vec<Recovery>,
-    /// Cluster version: commands and rows up to it may be written, since every member understands them. It only grows.
+    /// The cluster version. Every member understands the commands and rows up to it. It never decreases.
     #[serde(default = "first_version")]
     pub version: u16,
     /// Which other Kubernetes namespaces may declare which paths.
     #[serde(default, skip_serializing_if = "Delegations::is_empty")]
     pub delegations: Delegations,
-    /// Digest of the stamp that the `ConfmanCluster` was last changed by; none while it is as at bootstrap.
+    /// Digest of the last `ConfmanCluster` stamp that was applied; `None` if there was none since bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_stamp: Option<Digest>,
-    /// The last request for what the `ConfmanCluster` loosens, open or refused; none once it has changed something since.
+    /// The last open or rejected request for a loosening by the `ConfmanCluster`. Cleared when one of its changes is
+    /// applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_request: Option<RequestId>,
-    /// When the identity was last changed by others than the `ConfmanCluster`; none while nobody has.
+    /// When the identity settings were last changed other than through the `ConfmanCluster`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_set_at: Option<Timestamp>,
-    /// The cluster version that it was created at, from 3 on. Upgrades and restores keep it, and with it the defaults.
+    /// The cluster version at creation, if 3 or later. Upgrades and restores keep it, and with it the defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u16>,
 }
 
-/// What governs a cluster as a whole, as its `ConfmanCluster` says it: who is in charge, who is who, and who declares what.
+/// The cluster-wide governance that a `ConfmanCluster` declares: root admins, identity settings and delegations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterGovernance {
     /// Admins of `/`: 1 to [`Self::MAX_ROOT_ADMINS`].
     pub root_admins: BTreeSet<Principal>,
-    /// What can authenticate a person, and who is one.
+    /// How logins are authenticated, and which of them count as people.
     pub identity: Identity,
     /// Which other Kubernetes namespaces may declare which paths.
     pub delegations: Delegations,
 }
 
 impl ClusterGovernance {
-    /// Most admins that `/` may begin with, or be given here.
+    /// Maximum admins of `/`, at bootstrap or later.
     pub const MAX_ROOT_ADMINS: usize = 64;
 
-    /// What is in force in `cluster`, whose root namespace is `root`.
+    /// The current governance of `cluster`, whose root namespace is `root`.
     pub fn in_force(cluster: &ClusterRecord, root: &ConfigNamespace) -> Self {
         let admins = root.settings.governance.roles.get(&Role::Admin);
         Self {
@@ -77,13 +78,13 @@ impl ClusterGovernance {
         }
     }
 
-    /// What a governance stamp of a `ConfmanCluster` binds.
+    /// The digest that the governance stamp of a `ConfmanCluster` binds.
     pub fn digest(&self) -> Digest {
         Digest::of_canonical(self)
     }
 }
 
-/// The version that every cluster begins with.
+/// The lowest cluster version.
 pub const FIRST_VERSION: u16 = 1;
 
 const fn first_version() -> u16 {
@@ -108,7 +109,8 @@ impl ClusterRecord {
         self.kubernetes_namespace == kubernetes_namespace || self.delegations.allow(kubernetes_namespace, path)
     }
 
-    /// True if the log entry `index` was lost in a recovery: whoever has seen it has seen what never came to be here.
+    /// Returns whether the log entry at `index` was lost in a recovery. A client that saw it saw state that this
+    /// cluster never had.
     pub fn has_lost(&self, index: u64) -> bool {
         self.recoveries
             .iter()
@@ -116,26 +118,26 @@ impl ClusterRecord {
     }
 }
 
-/// One time that the cluster was made from the volume or the backup of another.
+/// A recovery of the cluster from another cluster's volume or backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Recovery {
     /// The cluster that was lost.
     pub from: ClusterId,
-    /// What it was made from.
     pub cause: RecoveryCause,
     /// Last log entry that was kept.
     pub kept_index: u64,
-    /// Log index of the recovery itself, so far on that no index of the lost cluster is given again.
+    /// Log index of the recovery itself, far enough ahead that no index of the lost cluster is reused.
     pub at_index: u64,
-    /// When.
     pub at: Timestamp,
 }
 
 impl Recovery {
-    /// Log index at which a cluster goes on that is made at `time` of entries up to `kept_index`: 2^21 for each second since
-    /// 1970. No cluster writes as fast, so it is further than the lost one, and every earlier try to recover it, can have
-    /// come, and JSON numbers carry it exactly until the year 2106.
+    /// The log index at which a cluster recovered at `time` from entries up to `kept_index` continues: 2^21 per second
+    /// since 1970.
+    ///
+    /// No cluster writes that fast, so the index is beyond the lost cluster and any earlier recovery attempt. JSON
+    /// numbers represent it exactly until the year 2106.
     pub fn first_index(kept_index: u64, time: Timestamp) -> u64 {
         let seconds = u64::try_from(time.as_millis() / 1000).unwrap_or(0);
         (seconds << 21).max(kept_index + (1 << 21))
@@ -146,14 +148,13 @@ impl Recovery {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RecoveryCause {
-    /// The volume of a member that was left when the majority was lost.
+    /// The volume of a member that survived a quorum loss.
     Volume,
-    /// A backup.
     Backup,
 }
 
 impl RecoveryCause {
-    /// As it stands in the audit trail.
+    /// The name used in the audit log.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Volume => "volume",
@@ -162,7 +163,7 @@ impl RecoveryCause {
     }
 }
 
-/// One public key of the admission service. Keys overlap on rotation and have an end.
+/// A public key that admission signs stamps with. Keys overlap during rotation, and each one expires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StampKey {
@@ -171,11 +172,11 @@ pub struct StampKey {
     /// Ed25519 public key (RFC 8032), 32 bytes, standard base64 in JSON.
     #[serde(with = "crate::base64_bytes")]
     pub public_key: Vec<u8>,
-    /// Stamps whose proposal time is later are refused. At most 90 days after registration.
+    /// Stamps proposed after this time are rejected. At most 90 days after registration.
     pub not_after: Timestamp,
 }
 
 impl StampKey {
-    /// Longest life of a key in milliseconds: 90 days.
+    /// Maximum lifetime of a key: 90 days.
     pub const MAX_LIFETIME_MS: i64 = 90 * 24 * 60 * 60 * 1000;
 }

@@ -1,4 +1,4 @@
-//! Cluster versions that changed rules.
+//! The cluster versions at which governance rules changed.
 
-/// From here on, rules apply to effective views rather than to a namespace's own keys.
+/// From this cluster version on, rules apply to effective views rather than to a namespace's own keys.
 pub const EFFECTIVE_VIEWS: u16 = 3;

@@ -1,4 +1,4 @@
-//! Which Kubernetes namespaces may declare which config namespaces, beside the one that the cluster itself lives in.
+//! Delegations: which Kubernetes namespaces, other than the cluster's own, may declare which config namespaces.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,16 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::NamespacePath;
 
-/// Paths by Kubernetes namespace: an object there may declare each of them and whatever is below. What it may say about them is
-/// still for the roles of its author to decide.
+/// Delegated paths by Kubernetes namespace. An object there may declare these paths and their descendants, provided
+/// that its author also has the required role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Delegations(BTreeMap<String, BTreeSet<NamespacePath>>);
 
 impl Delegations {
-    /// Most Kubernetes namespaces.
     pub const MAX_KUBERNETES_NAMESPACES: usize = 256;
-    /// Most paths of one Kubernetes namespace.
+    /// Maximum paths per Kubernetes namespace.
     pub const MAX_PATHS: usize = 64;
 
     /// Each Kubernetes namespace with its paths.
@@ -23,17 +22,17 @@ impl Delegations {
         self.0.iter()
     }
 
-    /// True if nothing is delegated.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// True if objects in `kubernetes_namespace` may declare `path`. `/` itself is never delegated, only what is below.
+    /// Returns whether objects in `kubernetes_namespace` may declare `path`. Delegating `/` covers only its
+    /// descendants.
     pub fn allow(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         !path.is_root() && self.covers(kubernetes_namespace, path)
     }
 
-    /// What these allow beyond `others`, in words: each Kubernetes namespace with a path.
+    /// Describes each delegation in `self` that `others` does not cover.
     pub fn beyond<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
         let pairs = self
             .iter()

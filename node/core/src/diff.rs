@@ -1,8 +1,8 @@
-//! What changed between two values, over the structure of their JSON.
+//! Structural diffs between two values.
 //!
-//! The entries, in order, are a JSON Patch (RFC 6902) that makes the second value of the first; each also carries what was
-//! there before. Pointers are RFC 6901. In an array the index is the one at that point of the patch, so an item inserted at
-//! the front is one entry, not one for each item behind it.
+//! The entries, in order, form a JSON Patch (RFC 6902) from the first value to the second, and each also carries the
+//! old content. Pointers follow RFC 6901. Array indexes refer to the array at that point of the patch, so an insertion
+//! at the front is one entry rather than one for each later item.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,48 +11,46 @@ use crate::digest::Digest;
 use crate::json::{Json, JsonNode, pointer_token};
 use crate::value::{ConfigValue, ValueType};
 
-/// Most entries of a diff.
+/// Maximum entries in a diff; a longer one is truncated.
 pub const MAX_ENTRIES: usize = 1_000;
-/// Most bytes of all pointers of a diff together: a long member name stands in the pointer of everything below it.
+/// Maximum total size of a diff's pointers. A long member name is repeated in the pointer of everything nested in it.
 pub const MAX_POINTER_BYTES: usize = 256 * 1024;
-/// Most comparisons of array items in a diff. Arrays beyond it are compared index by index: correct, but longer to read.
+/// Maximum array item comparisons per diff. Beyond it, arrays are compared index by index, which is correct but more
+/// verbose.
 const MAX_COMPARISONS: usize = 250_000;
 
-/// The difference of two values.
+/// The difference between two values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Diff {
-    /// In the order in which they are applied; empty if the values are equal.
+    /// In patch order; empty if the values are equal.
     pub entries: Vec<DiffEntry>,
-    /// Whether there are more than are listed.
+    /// True if entries were left out because of a limit.
     pub truncated: bool,
 }
 
-/// One change.
+/// One operation of a [`Diff`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiffEntry {
-    /// Where: RFC 6901; empty for the value as a whole.
+    /// JSON pointer (RFC 6901) to the changed part; empty for the whole value.
     pub pointer: String,
-    /// What was done.
     pub op: DiffOp,
-    /// What was there; none for an addition and for masked values.
+    /// The old content; `None` for an addition or a masked value.
     pub before: Option<DiffContent>,
-    /// What is there now; none for a removal and for masked values.
+    /// The new content; `None` for a removal or a masked value.
     pub after: Option<DiffContent>,
 }
 
-/// What was done.
+/// A JSON Patch operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiffOp {
-    /// Something is there that was not.
     Add,
-    /// Something is gone.
     Remove,
-    /// Something else is there, of this or another type.
+    /// The new content may have another type than the old.
     Replace,
 }
 
 impl DiffOp {
-    /// As RFC 6902 writes it.
+    /// The operation's name in RFC 6902.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Add => "add",
@@ -62,12 +60,11 @@ impl DiffOp {
     }
 }
 
-/// One side of a change.
+/// The old or new content of a [`DiffEntry`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiffContent {
-    /// JSON text.
     Json(String),
-    /// Bytes, by size and digest of the value.
+    /// A binary value, shown only by its size and digest.
     Binary {
         /// Number of bytes.
         size: usize,
@@ -89,13 +86,13 @@ impl DiffContent {
     }
 }
 
-/// What changed from `before` to `after`. `masked` tells that something changed and nothing about what.
+/// Diffs `before` against `after`. If `masked`, the diff shows only that the value changed, not how.
 pub fn diff(before: Option<&ConfigValue>, after: Option<&ConfigValue>, masked: bool) -> Diff {
     let op = match (before, after) {
         (None, None) => return Diff::default(),
         (None, Some(_)) => DiffOp::Add,
         (Some(_), None) => DiffOp::Remove,
-        // By digest: sealing the same value twice makes other bytes.
+        // Compare digests, because encrypting the same value twice gives different bytes.
         (Some(before), Some(after)) if before.digest() == after.digest() => return Diff::default(),
         (Some(_), Some(_)) => DiffOp::Replace,
     };
@@ -116,14 +113,14 @@ pub fn diff(before: Option<&ConfigValue>, after: Option<&ConfigValue>, masked: b
     }
 }
 
-/// None unless both have structure.
+/// Returns `None` unless both values are JSON objects or arrays.
 fn structural_diff(before: &ConfigValue, after: &ConfigValue) -> Option<Diff> {
     if (before.value_type(), after.value_type()) != (ValueType::Json, ValueType::Json) {
         return None;
     }
     let (before, after) = (before.to_json_text(), after.to_json_text());
     let mut differ = Differ::new();
-    // Members are in canonical order and numbers in canonical form: equal text means equal values and the other way round.
+    // Both texts are canonical, so they are equal exactly if the values are.
     differ.diff_node("", &Json::parse(&before)?, &Json::parse(&after)?);
     Some(differ.diff)
 }
@@ -134,7 +131,7 @@ struct Differ {
     comparisons: usize,
 }
 
-/// How an item of one array stands to the other.
+/// One step of the edit script between two arrays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ArrayEdit {
     Keep,
@@ -217,7 +214,7 @@ impl Differ {
             old.by_ref().take(count(ArrayEdit::Keep)).for_each(drop);
             new.by_ref().take(count(ArrayEdit::Keep)).for_each(drop);
             let (removed, inserted) = (count(ArrayEdit::Remove), count(ArrayEdit::Insert));
-            // What stands where something else stood was changed, not removed and inserted.
+            // Report a removal and an insertion at the same position as one change.
             for offset in 0..removed.max(inserted) {
                 if self.diff.truncated {
                     return;
@@ -234,7 +231,7 @@ impl Differ {
         }
     }
 
-    /// Steps from `before` to `after` that keep as many items as possible.
+    /// Computes an edit script from `before` to `after` that keeps as many items as possible.
     fn align(&mut self, before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
         let same = |(first, second): &(&Json<'_>, &Json<'_>)| first.text == second.text;
         let front = before.iter().zip(after).take_while(same).count();
@@ -255,7 +252,7 @@ impl Differ {
     }
 }
 
-/// Steps along a longest common subsequence.
+/// Computes the edit script along a longest common subsequence.
 fn longest_common(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
     let mut ids = BTreeMap::new();
     let mut ids_of = |items: &[Json<'_>]| -> Vec<usize> {

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
-// Paths of version 0.1.
+// Re-exports that keep the paths of release 0.1 working.
 #[doc(hidden)]
 pub use crate::{
     canonical_json::canonical_json,
@@ -20,15 +20,13 @@ pub use crate::{
 pub struct Digest([u8; 32]);
 
 impl Digest {
-    /// 64 zeros: the hash before the first event.
+    /// All zeros; the `previous_hash` of the first audit event.
     pub const ZERO: Self = Self([0; 32]);
 
-    /// From raw bytes.
     pub const fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 
-    /// Raw bytes.
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
@@ -43,12 +41,13 @@ impl Digest {
         Self::of(crate::canonical_json::canonical_json(value).as_bytes())
     }
 
-    /// Its 64 lower-case hex digits alone.
+    /// The 64 lower-case hex digits, without the prefix.
     pub fn hex(&self) -> String {
         hex::encode(self.0)
     }
 
-    /// The text form, without an allocation: every read has one in its entity tag, every write several in its event.
+    /// Formats without allocating, because every read puts a digest in its `ETag` and every write several in its audit
+    /// event.
     fn text(&self) -> DigestText {
         let mut text = [0; TEXT_BYTES];
         let (prefix, digits) = text.split_at_mut(PREFIX.len());
@@ -58,11 +57,10 @@ impl Digest {
     }
 }
 
-/// What the text form begins with.
 const PREFIX: &str = "sha256:";
 const TEXT_BYTES: usize = PREFIX.len() + 64;
 
-/// The text form of a digest.
+/// A digest's text form, on the stack.
 struct DigestText([u8; TEXT_BYTES]);
 
 impl DigestText {
@@ -89,13 +87,13 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// A text that is no digest.
+/// The error for text that is not a valid digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a digest is \"sha256:\" and 64 lower-case hex digits")]
 pub struct DigestError;
 
 impl Digest {
-    /// Parses the text form.
+    /// Parses `sha256:` followed by 64 lower-case hex digits.
     pub fn parse(text: &str) -> Result<Self, DigestError> {
         let digits = text.strip_prefix(PREFIX).ok_or(DigestError)?;
         if digits.bytes().any(|digit| digit.is_ascii_uppercase()) {

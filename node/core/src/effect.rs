@@ -1,8 +1,9 @@
-//! What a change does: for its namespace and each descendant that inherits from it, the effective value of each key and its
-//! origin, before and after.
+//! Computes how a change alters effective views: each key's value and origin, before and after, in the changed
+//! namespace and in every descendant that inherits from it.
 //!
-//! Applications read effective views, so every rule is about them. Validation, approval rules, diffs, impact and warnings all
-//! start from [`Effect::compute`]. It reads no values, only their digests, and is linear in the descendants and their overrides.
+//! Applications read effective views, so every rule is about them. Validation, approval rules, diffs, impact and
+//! warnings all start from [`Effect::compute`]. It works on digests rather than values, and is linear in the
+//! descendants and their overrides.
 
 mod compute;
 mod fingerprint;
@@ -22,13 +23,13 @@ use crate::verdict::OverrideImpact;
 pub use self::compute::inheriting_descendants;
 pub use self::protection::is_protected;
 
-/// Most descendants that may inherit from a namespace whose values are changed.
+/// Maximum descendants that may inherit from a namespace whose values are changed.
 pub const MAX_DESCENDANTS: usize = 20_000;
 
-/// All that is said about a frozen descendant to a reader who may not know of it.
+/// The message about a frozen descendant for a reader who may not see its path.
 pub const FROZEN_DESCENDANT: &str = "a namespace whose values it changes is frozen";
 
-/// The refusal of a change in `namespace`, which has more than [`MAX_DESCENDANTS`].
+/// The rejection for a change in a namespace with more than [`MAX_DESCENDANTS`].
 pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
     Rejection::InvalidField {
         field: "namespace".to_owned(),
@@ -52,23 +53,23 @@ pub fn may_merge(key: &ConfigKey, value: &ConfigValue) -> bool {
 /// descendants by then.
 #[derive(Clone, Debug)]
 pub enum Edit<'a> {
-    /// Gives keys new values; none deletes the key.
+    /// Sets new values; `None` deletes the key.
     Values(Vec<(&'a ConfigKey, Option<&'a ConfigValue>)>),
     /// Sets or clears `final` on a key.
     Final(&'a ConfigKey, bool),
-    /// Replaces the settings, of which `inherit` changes values.
+    /// Replaces the settings. Only `inherit` affects values.
     Settings(&'a NamespaceSettings),
     /// Creates the namespace.
     Create,
 }
 
 impl<'a> Edit<'a> {
-    /// The edit of one key.
+    /// An edit that writes or deletes a single key.
     pub fn value(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
         Self::Values(vec![(key, value)])
     }
 
-    /// The values that it writes.
+    /// The keys and values that the edit writes, without deletions.
     pub fn new_values(&self) -> impl Iterator<Item = (&'a ConfigKey, &'a ConfigValue)> {
         let values = match self {
             Self::Values(values) => values.as_slice(),
@@ -85,7 +86,7 @@ struct EffectiveValue {
     is_final: bool,
 }
 
-/// One key of one effective view.
+/// The effect on one key of one effective view.
 #[derive(Clone, Debug)]
 pub struct KeyEffect {
     key: ConfigKey,
@@ -94,7 +95,6 @@ pub struct KeyEffect {
 }
 
 impl KeyEffect {
-    /// The key.
     pub const fn key(&self) -> &ConfigKey {
         &self.key
     }
@@ -109,8 +109,8 @@ impl KeyEffect {
         self.after.as_ref().map(|resolved| resolved.origin.as_ref())
     }
 
-    /// True if the view shows another version afterwards, even one with an equal value. Unlike [`Self::changes_value`] it
-    /// gives the same answer before and after the leader encrypts the new value.
+    /// Returns whether the view shows another version afterwards, even one with an equal value. Unlike
+    /// [`Self::changes_value`], the result is the same before and after the leader encrypts the new value.
     pub fn changes_origin(&self) -> bool {
         self.before() != self.after()
     }
@@ -119,7 +119,7 @@ impl KeyEffect {
         self.before.as_ref().is_some_and(|before| before.is_final)
     }
 
-    /// True if applications read something else afterwards.
+    /// Returns whether applications read a different value afterwards.
     pub fn changes_value(&self) -> bool {
         self.before().map(|origin| origin.digest) != self.after().map(|origin| origin.digest)
     }
@@ -131,9 +131,9 @@ pub struct ViewEffect {
     namespace: Arc<ConfigNamespace>,
     /// The namespace and its ancestors, nearest first, with the settings in force.
     lineage: Vec<Arc<ConfigNamespace>>,
-    /// How many of those provide values after the edit.
+    /// How many namespaces of `lineage` provide values after the edit.
     layers: usize,
-    /// Those whose schemas apply after the edit, with their settings of then.
+    /// The namespaces whose schemas apply after the edit, with their settings after the edit.
     schema_owners: Vec<Arc<ConfigNamespace>>,
     /// The keys as the edited namespace sees them, in key order. All views share them.
     shared: Arc<[KeyEffect]>,
@@ -142,7 +142,6 @@ pub struct ViewEffect {
 }
 
 impl ViewEffect {
-    /// The namespace.
     pub fn path(&self) -> &NamespacePath {
         &self.namespace.path
     }
@@ -152,12 +151,12 @@ impl ViewEffect {
         &self.lineage
     }
 
-    /// The namespaces whose values it shows after the edit, nearest first.
+    /// The namespaces that provide this view's values after the edit, nearest first.
     pub fn layers(&self) -> impl DoubleEndedIterator<Item = &ConfigNamespace> + ExactSizeIterator {
         self.lineage.iter().take(self.layers).map(Arc::as_ref)
     }
 
-    /// The namespaces whose schemas apply to it after the edit, nearest first.
+    /// The namespaces whose schemas apply to this view after the edit, nearest first.
     pub fn schema_owners(&self) -> impl Iterator<Item = &ConfigNamespace> {
         self.schema_owners.iter().map(Arc::as_ref)
     }
@@ -168,7 +167,7 @@ impl ViewEffect {
         shared.map(|(index, shared)| self.overrides.get(&index).unwrap_or(shared))
     }
 
-    /// One key of the edit.
+    /// The effect on `key`, or `None` if the edit does not touch it.
     pub fn key(&self, key: &ConfigKey) -> Option<&KeyEffect> {
         let index = self.shared.binary_search_by(|other| other.key.cmp(key)).ok()?;
         self.overrides.get(&index).or(self.shared.get(index))
@@ -179,7 +178,8 @@ impl ViewEffect {
         self.keys().filter(|key| key.changes_value())
     }
 
-    /// True if no descendant of the edited namespace overrides a key for this view, so that it changes as that namespace's does.
+    /// Returns whether no namespace below the edited one overrides an edited key in this view, so that both views
+    /// change alike.
     pub fn has_no_overrides(&self) -> bool {
         self.overrides.is_empty()
     }
@@ -217,7 +217,7 @@ impl Effect {
         std::iter::once(&self.own).chain(&self.descendants)
     }
 
-    /// The descendants whose applications read something else afterwards.
+    /// The descendants whose applications read different values afterwards.
     pub fn affected_descendants(&self) -> impl Iterator<Item = &ViewEffect> {
         self.descendants.iter().filter(|view| self.affects(view))
     }
@@ -233,7 +233,8 @@ impl Effect {
         &self.inherited
     }
 
-    /// The edited keys that may override other spellings in descendants. Only the leader can tell, by parsing values.
+    /// The edited final keys, which may override the same Spring property under another spelling in a descendant. Only
+    /// the leader can tell, by parsing values.
     pub fn final_keys(&self) -> &[ConfigKey] {
         if self.descendants.is_empty() {
             &[]
@@ -257,12 +258,13 @@ impl Effect {
         self.reach.add(reach);
     }
 
-    /// True of a change of `final` or `inherit`.
+    /// Returns whether the edit changes governance, such as `final` or `inherit`, rather than values.
     pub const fn is_governance(&self) -> bool {
         self.is_governance
     }
 
-    /// True if the leader must have validated more than the schemas of the edited namespace show.
+    /// Returns whether the verdict must include validated views, because the edited namespace's own schemas are not
+    /// enough.
     pub(crate) fn needs_validated_views(&self) -> bool {
         let binds_schema = |view: &ViewEffect| view.namespace.settings.governance.schema.is_some();
         self.descendants.iter().any(binds_schema)

@@ -1,41 +1,40 @@
-//! The effective view of a namespace: its own keys over those of the namespaces it inherits from.
+//! The effective view of a namespace: its own keys layered over those that it inherits.
 //!
-//! The nearest value wins, except that a key which a namespace calls final wins over everything below it. Namespaces are
-//! given nearest first, as [`crate::namespace::inherited`] gives them. Nothing is loaded as a whole: the keys of every
-//! namespace come in order, are merged in order, and a page ends wherever its reader stops.
+//! The nearest value wins, except that a final key wins over everything below it. Namespaces are given nearest first,
+//! as [`crate::namespace::inheritance_chain`] returns them. Their sorted keys are merged lazily, so a reader can stop
+//! after any page without loading the whole view.
 
 use std::iter::Peekable;
 
 pub use crate::compat::effective::*;
 use crate::ids::ConfigKey;
 
-/// One live key of one namespace.
+/// A live key that a namespace stores itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnKey {
-    /// The key.
     pub key: ConfigKey,
-    /// Number of its live version.
+    /// The live version number.
     pub version: u64,
-    /// Whether no namespace below may have it.
+    /// If true, descendants cannot override the key.
     pub is_final: bool,
 }
 
-/// One key of the view.
+/// A key of an effective view, with the layer that provides it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EffectiveKey {
-    /// The namespace whose value is seen: 0 for the one that is looked at, 1 for the next one above, and so on.
+    /// The providing namespace: 0 for the viewed namespace, 1 for its nearest ancestor, and so on.
     pub layer: usize,
-    /// The key and its version there.
+    /// The key and its version in that namespace.
     pub own: OwnKey,
 }
 
-/// Which value of one key is seen, of the namespaces that have it, nearest first; none if none has it.
+/// Picks the effective value among a key's `candidates`, nearest first: the topmost final one, or else the nearest.
 pub fn resolve_key(candidates: Vec<EffectiveKey>) -> Option<EffectiveKey> {
     let highest_final = candidates.iter().rposition(|candidate| candidate.own.is_final);
     candidates.into_iter().nth(highest_final.unwrap_or(0))
 }
 
-/// The keys of the view in order, merged from the keys of each namespace in order.
+/// An iterator over the keys of an effective view, which merges the sorted keys of each layer.
 pub struct EffectiveKeys<I: Iterator> {
     layers: Vec<Peekable<I>>,
 }
@@ -44,15 +43,15 @@ impl<I, E> EffectiveKeys<I>
 where
     I: Iterator<Item = Result<OwnKey, E>>,
 {
-    /// The view over `layers`, nearest first, each ordered by key. For the next page, give layers that begin after the last
-    /// key of the page before.
+    /// Merges `layers`, nearest first, each sorted by key. To get the next page, pass layers that start after the last
+    /// key of the previous page.
     pub fn over(layers: impl IntoIterator<Item = I>) -> Self {
         Self {
             layers: layers.into_iter().map(Iterator::peekable).collect(),
         }
     }
 
-    /// The first key that is left in any layer, or why a layer cannot be read.
+    /// The smallest key remaining in any layer. Fails if a layer cannot be read.
     fn smallest_key(&mut self) -> Result<Option<ConfigKey>, E> {
         let mut smallest: Option<&ConfigKey> = None;
         for layer in &mut self.layers {

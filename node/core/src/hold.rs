@@ -1,4 +1,4 @@
-//! What keeps an approved request from being published yet: its schedule, or a freeze.
+//! Holds: the schedule or freeze that delays publishing an approved request.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,17 +6,17 @@ use std::sync::Arc;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
 
-/// Why a change is not published now.
+/// Why a change cannot be published yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold<'a> {
-    /// Its `publishAt` is still to come.
+    /// The request's `publishAt` is in the future.
     Scheduled(Timestamp),
-    /// This namespace, its own or an ancestor, is frozen now or at its `publishAt`.
+    /// The given namespace, the request's own or an ancestor, is frozen now or at `publishAt`.
     Frozen(&'a NamespacePath, &'a Freeze),
 }
 
 impl<'a> Hold<'a> {
-    /// What holds a change of the first namespace of `lineage` at `now`.
+    /// Finds the hold, if any, on a change in the first namespace of `lineage` at `now`.
     pub fn find(publish_at: Option<Timestamp>, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Self> {
         let later = publish_at.filter(|time| *time > now);
         let frozen = freeze_at(lineage, later.unwrap_or(now));
@@ -25,7 +25,7 @@ impl<'a> Hold<'a> {
             .or(later.map(Self::Scheduled))
     }
 
-    /// When it ends; none for a freeze that lasts until it is lifted.
+    /// When the hold expires; `None` for a freeze that lasts until it is lifted.
     pub const fn until(self) -> Option<Timestamp> {
         match self {
             Self::Scheduled(time) => Some(time),
@@ -51,7 +51,8 @@ impl fmt::Display for Hold<'_> {
     }
 }
 
-/// Of the freezes in `lineage` that cover `time`, the one that ends last. `inherit: false` does not cut them.
+/// Among the freezes in `lineage` that cover `time`, the one that ends last. Freezes apply even across
+/// `inherit: false`.
 pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&NamespacePath, &Freeze)> {
     iter_lineage(lineage)
         .filter_map(|namespace| Some((&namespace.path, namespace.settings.governance.freeze.as_ref()?)))

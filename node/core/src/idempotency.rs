@@ -1,7 +1,7 @@
-//! `Idempotency-Key`: the name a client gives to one write, so that sending it again does not do it again.
+//! Types for the `Idempotency-Key` header, with which a client can retry a write without applying it twice.
 //!
-//! After the draft "The Idempotency-Key HTTP Header Field" of the IETF's httpapi group: the key names the write, and the
-//! fingerprint tells a repeat (same fingerprint: the first answer again) from a reuse for something else (refused).
+//! Follows the IETF httpapi draft "The Idempotency-Key HTTP Header Field". The key identifies the write. A retry has
+//! the same fingerprint and gets the first response again; reusing the key with another fingerprint is rejected.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,39 +10,32 @@ use crate::ids::{LogPosition, Timestamp, text_conversions};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 
-/// A key: 1 to 128 visible ASCII characters, chosen by the client; unique among the writes of its principal.
+/// A client-chosen key of 1 to 128 visible ASCII characters, unique among the writes of one principal.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct IdempotencyKey(String);
 
-/// Why a key was refused.
+/// Why an idempotency key is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdempotencyKeyError {
-    /// Nothing in it.
     #[error("the key is empty")]
     Empty,
     /// Longer than [`IdempotencyKey::MAX_BYTES`].
     #[error("the key has {actual} characters, the limit is {limit}")]
-    TooLong {
-        /// How long it is.
-        actual: usize,
-        /// How long it may be.
-        limit: usize,
-    },
+    TooLong { actual: usize, limit: usize },
     /// A space, a control character or something outside of ASCII.
     #[error("the key has a character that is not visible ASCII")]
     NotVisibleAscii,
-    /// A quote or backslash where the syntax of a string (RFC 8941 section 3.3.3) has none.
+    /// A quote or backslash that the string syntax of RFC 8941 section 3.3.3 does not allow.
     #[error("the key is neither a string in double quotes nor free of quotes and backslashes")]
     BadQuotes,
 }
 
 impl IdempotencyKey {
-    /// Longest key in bytes.
     pub const MAX_BYTES: usize = 128;
 
-    /// Parses the header's value: a string in double quotes (RFC 8941), as the draft asks for, or the bare text, as most
-    /// clients send it. Both name the same key.
+    /// Parses the header value: a quoted string (RFC 8941), as the draft requires, or bare text, as most clients send
+    /// it. Both forms give the same key.
     pub fn parse_header(value: &str) -> Result<Self, IdempotencyKeyError> {
         match value.strip_prefix('"') {
             None if value.contains(['"', '\\']) => Err(IdempotencyKeyError::BadQuotes),
@@ -54,7 +47,7 @@ impl IdempotencyKey {
         }
     }
 
-    /// Parses the key itself.
+    /// Parses an unquoted key.
     pub fn parse(text: &str) -> Result<Self, IdempotencyKeyError> {
         if text.is_empty() {
             return Err(IdempotencyKeyError::Empty);
@@ -71,13 +64,13 @@ impl IdempotencyKey {
         Ok(Self(text.to_owned()))
     }
 
-    /// The key itself, without quotes.
+    /// The key without quotes.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// The text inside of the quotes of an RFC 8941 string.
+/// Unescapes the content of an RFC 8941 string.
 fn unescape(inner: &str) -> Result<String, IdempotencyKeyError> {
     let mut text = String::with_capacity(inner.len());
     let mut chars = inner.chars();
@@ -96,17 +89,18 @@ fn unescape(inner: &str) -> Result<String, IdempotencyKeyError> {
 
 text_conversions!(IdempotencyKeyError: IdempotencyKey);
 
-/// What tells a repeat of a call from another call.
+/// The digests in a proposal that distinguish a retry from a different write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Idempotency {
-    /// From [`key_digest`]: nobody else's key is the same.
+    /// From [`key_digest`], so keys of different principals never collide.
     pub key: Digest,
     /// From [`fingerprint`].
     pub fingerprint: Digest,
 }
 
-/// What came of a call: answered again to its repeats. Refused calls leave none, so a repeat of them is decided anew.
+/// The stored outcome of a write, returned to its retries. Rejected writes leave no record, so they are evaluated
+/// again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IdempotencyRecord {
@@ -114,20 +108,20 @@ pub struct IdempotencyRecord {
     pub key: Digest,
     /// See [`Idempotency::fingerprint`].
     pub fingerprint: Digest,
-    /// What the first call was answered with.
+    /// The outcome of the original write.
     pub outcome: Outcome,
-    /// Where the first call stands in the log.
+    /// The log position of the original write.
     pub position: LogPosition,
-    /// When the record ends, [`IdempotencyRecord::TTL_MS`] after the first call.
+    /// The expiry time, [`IdempotencyRecord::TTL_MS`] after the original write.
     pub ends_at: Timestamp,
 }
 
 impl IdempotencyRecord {
-    /// How long a repeat is recognised, in milliseconds: a day.
+    /// How long a retry is recognised: one day.
     pub const TTL_MS: i64 = 24 * 60 * 60 * 1000;
 }
 
-/// Digest of a key and of whose it is.
+/// Hashes an idempotency key together with its principal.
 pub fn key_digest(principal: &Principal, key: &IdempotencyKey) -> Digest {
     Digest::of_canonical(&(principal, key))
 }
@@ -142,10 +136,10 @@ struct FingerprintInput<'a> {
     principal: &'a Principal,
 }
 
-/// Digest of what a write with `key` asks for. `path` is path and query; `body` comes from [`body_digest`].
+/// Hashes everything that identifies a write. `path` includes the query; `body` comes from [`body_digest`].
 ///
-/// The key is in it because only its own digest is stored: who reads a volume or a backup, and not the keys that clients choose
-/// at random, cannot guess a secret until the digest fits.
+/// `key` acts as a salt. Only its digest is stored, so someone who reads a volume or a backup, without knowing the
+/// random key, cannot brute-force a secret in the body.
 pub fn fingerprint(key: &IdempotencyKey, (method, path): (&str, &str), body: Digest, principal: &Principal) -> Digest {
     Digest::of_canonical(&FingerprintInput {
         key,
@@ -156,7 +150,7 @@ pub fn fingerprint(key: &IdempotencyKey, (method, path): (&str, &str), body: Dig
     })
 }
 
-/// Digest of a body and of the media type that says how to read it: `1` is a number as JSON and text as text.
+/// Hashes a body together with its media type, since `1` is a number as JSON and a string as plain text.
 pub fn body_digest(media_type: &str, bytes: &[u8]) -> Digest {
     let parts = [media_type.as_bytes(), &[0], bytes];
     Digest::of(&parts.concat())

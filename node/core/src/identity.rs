@@ -1,5 +1,7 @@
-//! What can authenticate a human, which logins are one person, and who counts as a person at all. State of the cluster:
-//! whoever could change it could make themselves anybody, so it changes only like the governance of `/`.
+//! The identity settings: how people authenticate, which logins belong to one person, and who counts as a person.
+//!
+//! Anyone who could change them could impersonate anybody, so they are replicated state and change only with the
+//! approval of root admins.
 
 mod names;
 mod people;
@@ -16,24 +18,24 @@ pub use validate::IdentityError;
 
 /// Realm of people who log in with a client certificate.
 pub const CERTIFICATE_REALM: &str = "mtls";
-/// Realm of callers without a credential, where they may read.
+/// Realm of unauthenticated callers, if anonymous reads are enabled.
 pub const ANONYMOUS_REALM: &str = "anonymous";
 
-/// Everything that decides who a login is. The default trusts no issuer and no client certificate.
+/// The settings that map a login to a person. The default trusts no issuer and no client certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Identity {
-    /// Issuers of bearer tokens, at most [`Identity::MAX_ISSUERS`], each of another URL and realm.
+    /// Issuers of bearer tokens, at most [`Identity::MAX_ISSUERS`], each with a unique URL and realm.
     pub issuers: Vec<Issuer>,
-    /// CA certificates, as PEM, whose client certificates log people in; their realm is [`CERTIFICATE_REALM`].
+    /// PEM CA certificates whose client certificates authenticate people, in the realm [`CERTIFICATE_REALM`].
     pub client_ca_pem: Option<String>,
     /// Which users are people.
     pub humans: HumanPatterns,
-    /// Login to person, users only: who logs in as the first is the second. A person is not itself a login here.
+    /// Maps a login to the person behind it. Both must be users, and aliases cannot be chained.
     pub aliases: BTreeMap<Principal, Principal>,
-    /// True to let callers without a credential read, as `user:anonymous/anonymous` and by the roles given to it.
+    /// Lets unauthenticated callers read, with the roles granted to `user:anonymous/anonymous`.
     pub anonymous_reads: bool,
-    /// Turns on the rules for cloud identities. None only in clusters created at version 1 that have not adopted them.
+    /// Enables the rules for cloud identities. `None` only in clusters created at version 1 that have not adopted them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     /// Patterns of the AWS role ARNs whose session name identifies a person; at most [`Identity::MAX_PATTERNS`].
@@ -62,38 +64,37 @@ pub enum Preset {
     OpenShift,
 }
 
-/// One issuer of bearer tokens (`OpenID` Connect).
+/// An OIDC issuer of bearer tokens.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Issuer {
-    /// Realm of its logins; [`crate::principal::KUBERNETES_REALM`] for service accounts, and for them only.
+    /// Realm of this issuer's logins. [`crate::principal::KUBERNETES_REALM`] is for service accounts only.
     pub realm: String,
-    /// `iss` of its tokens, exactly; an https URL of at most [`Identity::MAX_URL_BYTES`] bytes.
+    /// The exact `iss` claim of its tokens: an https URL of at most [`Identity::MAX_URL_BYTES`] bytes.
     pub url: String,
     /// A token must name one of these as `aud`; at least one.
     pub audiences: Vec<String>,
-    /// Accepted signatures; at least one.
+    /// Accepted signing algorithms; at least one.
     #[serde(default = "default_algorithms")]
     pub algorithms: Vec<SigningAlgorithm>,
-    /// Claim with the name of the login; a JSON pointer when it begins with `/`.
+    /// The claim with the user name, read as a JSON pointer if it starts with `/`.
     #[serde(default = "default_username_claim")]
     pub username_claim: String,
-    /// Claim with the list of groups, likewise; none: no groups.
+    /// The claim with the list of groups, in the same syntax. `None` ignores groups.
     #[serde(default = "default_groups_claim")]
     pub groups_claim: Option<String>,
-    /// Whom it authenticates.
     #[serde(default)]
     pub subjects: IssuerSubjects,
-    /// Where its keys are.
     #[serde(default)]
     pub keys: IssuerKeys,
-    /// CA certificates, as PEM, for fetching the keys; none: the usual public ones.
+    /// PEM CA certificates for fetching the keys. `None` uses the public roots.
     #[serde(default)]
     pub ca_pem: Option<String>,
-    /// Whether a token without `email_verified` is refused when the user name is its `email`. `false` is always refused.
+    /// Whether to reject a token without `email_verified` when the user name is its `email`. A token with
+    /// `email_verified: false` is always rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_email_verified: Option<bool>,
-    /// The client that the web console logs in with; none: the console does not offer this issuer.
+    /// The client that the web console logs in with. If `None`, the console does not offer this issuer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console: Option<ConsoleClient>,
 }
@@ -102,7 +103,7 @@ pub struct Issuer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConsoleClient {
-    /// Its ID; one of the issuer's audiences.
+    /// Must be one of the issuer's audiences.
     pub client_id: String,
     /// The scopes to request besides `openid`. Default: `profile` and `email`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -160,11 +161,11 @@ fn default_groups_claim() -> Option<String> {
     Some("groups".to_owned())
 }
 
-/// Whom an issuer authenticates.
+/// The kind of subjects that an issuer authenticates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerSubjects {
-    /// Users; whether they are people is for [`HumanPatterns`] to say.
+    /// Users. [`HumanPatterns`] decides which of them count as people.
     #[default]
     People,
     /// Service accounts of Kubernetes: only `system:serviceaccount:NAMESPACE:NAME` is accepted.
@@ -173,20 +174,21 @@ pub enum IssuerSubjects {
     Machines,
 }
 
-/// Where the public keys of an issuer are.
+/// The source of an issuer's public keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerKeys {
-    /// Where `/.well-known/openid-configuration` below the issuer's URL says.
+    /// Found through `/.well-known/openid-configuration` under the issuer's URL.
     #[default]
     Discovery,
-    /// At this https URL, as a JWKS.
+    /// A JWKS fetched from this https URL.
     Url(String),
-    /// This JWKS; never fetched. For issuers that nodes cannot reach.
+    /// An inline JWKS, for issuers that the nodes cannot reach.
     Inline(String),
 }
 
-/// Signatures of tokens (RFC 7518, RFC 8037). There is neither `none` nor a shared secret, so neither can be allowed.
+/// Token signing algorithms (RFC 7518, RFC 8037). `none` and shared secrets are left out so that they cannot be
+/// enabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SigningAlgorithm {
     /// RSA PKCS #1, SHA-256.
@@ -224,9 +226,10 @@ pub enum SigningAlgorithm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HumanPatterns {
-    /// Who may be a person: `user:` patterns, and with a preset also `group:` patterns; at most [`Identity::MAX_PATTERNS`].
+    /// Subjects that may be people: `user:` patterns, and with a preset also `group:` patterns. At most
+    /// [`Identity::MAX_PATTERNS`].
     pub include: Vec<String>,
-    /// Who is none all the same; likewise.
+    /// `user:` patterns that are never people, even if included. At most [`Identity::MAX_PATTERNS`].
     pub exclude: Vec<String>,
 }
 
@@ -252,11 +255,9 @@ impl Default for HumanPatterns {
 }
 
 impl Identity {
-    /// Most issuers.
     pub const MAX_ISSUERS: usize = 16;
-    /// Most aliases.
     pub const MAX_ALIASES: usize = 4096;
-    /// Most patterns in a list of [`HumanPatterns`].
+    /// Maximum patterns in each list of [`HumanPatterns`].
     pub const MAX_PATTERNS: usize = 64;
     /// Longest pattern, audience or claim name in bytes.
     pub const MAX_TEXT_BYTES: usize = 256;
@@ -264,10 +265,10 @@ impl Identity {
     pub const MAX_URL_BYTES: usize = 512;
     /// Largest PEM text or inline JWKS in bytes.
     pub const MAX_KEYS_BYTES: usize = 64 * 1024;
-    /// Most audiences of an issuer.
+    /// Maximum audiences per issuer.
     pub const MAX_AUDIENCES: usize = 16;
 
-    /// Checks every field against its limit.
+    /// Validates every field, and returns the first error.
     pub fn validate(&self) -> Result<(), IdentityError> {
         validate::validate_identity(self)
     }
@@ -300,7 +301,8 @@ impl Identity {
         filled
     }
 
-    /// These settings as they take effect in place of `present`. A cluster that has a preset never returns to the legacy rules.
+    /// These settings as they take effect in place of `current`. A cluster that has a preset never returns to the
+    /// legacy rules.
     #[must_use]
     pub fn replacing(&self, current: &Self) -> Self {
         if current.preset.is_some() {
@@ -312,7 +314,7 @@ impl Identity {
         }
     }
 
-    /// Refuses to adopt a preset if that would silently change which tokens are accepted.
+    /// Rejects adopting a preset if that would silently change which tokens are accepted.
     pub fn check_adoption(&self) -> Result<(), IdentityError> {
         match self.issuers.iter().position(Issuer::has_legacy_email) {
             Some(index) if self.preset.is_some() => Err(IdentityError {
@@ -324,10 +326,11 @@ impl Identity {
         }
     }
 
-    /// Whether it can be told that the people among `logins` differ: all (as persons) are of one realm, or each is named
-    /// in the aliases. Otherwise the first who is not. Machines are passed over: they never approve.
+    /// Checks that the people among `logins` can be told apart: after alias resolution all are in one realm, or each is
+    /// the target of an alias. Otherwise returns the first unmapped person. Machines are ignored, since they never
+    /// approve.
     ///
-    /// Give every login of a decision at once: requester, contributors and all who approved.
+    /// Pass all logins of a decision at once: the requester, the contributors and the approvers.
     pub fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
         let people: Vec<Principal> = logins
             .iter()
@@ -346,8 +349,8 @@ impl Identity {
     }
 }
 
-/// True if `text` is `pattern` with each `*` replaced by any text. Linear in both: what is between two stars is taken where
-/// it comes first, which never loses a match.
+/// Matches `text` against `pattern`, in which `*` stands for any text. Runs in linear time: each literal between two
+/// stars is matched at its first occurrence, which never loses a match.
 pub fn glob_matches(pattern: &str, text: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else {
         return pattern == text;

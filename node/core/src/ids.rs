@@ -1,4 +1,4 @@
-//! Identifiers of the domain, parsed once at the edge and trusted inside.
+//! Validated identifiers and timestamps. They are parsed once at the boundary and trusted from then on.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -11,38 +11,30 @@ mod period;
 
 pub use period::Period;
 
-/// Why a path, key or id was refused; names the limit that was broken.
+/// Why a path, key or ID is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
     /// A namespace path does not begin with `/`.
     #[error("a config namespace path begins with \"/\"")]
     NotAbsolute,
-    /// Longer than the limit.
     #[error("{what} has {actual} bytes, the limit is {limit}")]
     TooLong {
-        /// What was measured.
+        /// The kind of identifier, for the message.
         what: &'static str,
-        /// How long it is.
         actual: usize,
-        /// How long it may be.
         limit: usize,
     },
     /// More segments than [`NamespacePath::MAX_SEGMENTS`].
     #[error("the path has {actual} segments, the limit is {limit}")]
-    TooDeep {
-        /// How many there are.
-        actual: usize,
-        /// How many there may be.
-        limit: usize,
-    },
-    /// A segment, key or id of the wrong shape.
+    TooDeep { actual: usize, limit: usize },
+    /// A segment, key or ID that does not match its required pattern.
     #[error("{what} {given:?} must match {shape}")]
     Shape {
-        /// What was parsed.
+        /// The kind of identifier, for the message.
         what: &'static str,
         /// The offending text, cut to 64 characters.
         given: String,
-        /// The shape it must have, as a regular expression.
+        /// The required pattern, as a regular expression.
         shape: &'static str,
     },
     /// A key that is not allowed.
@@ -50,7 +42,7 @@ pub enum IdError {
     Key {
         /// The key, cut to 64 characters.
         given: String,
-        /// What is wrong with it, naming the character.
+        /// Why the key is invalid, naming the offending character.
         reason: String,
     },
 }
@@ -71,7 +63,7 @@ fn shape_error(what: &'static str, given: &str, shape: &'static str) -> IdError 
 #[serde(try_from = "String")]
 pub struct NamespacePath(String);
 
-/// So that a map by path is asked for a part of a path without copying it. Order and hash are those of the text.
+/// Lets a map keyed by path be queried with a path prefix without allocating. Order and hash are those of the string.
 impl Borrow<str> for NamespacePath {
     fn borrow(&self) -> &str {
         &self.0
@@ -79,9 +71,7 @@ impl Borrow<str> for NamespacePath {
 }
 
 impl NamespacePath {
-    /// Longest path in bytes.
     pub const MAX_BYTES: usize = 512;
-    /// Most segments in a path.
     pub const MAX_SEGMENTS: usize = 16;
 
     /// The root namespace `/`.
@@ -115,7 +105,6 @@ impl NamespacePath {
         }
     }
 
-    /// The path as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -125,12 +114,12 @@ impl NamespacePath {
         self.0 == "/"
     }
 
-    /// Segments from the top; none for `/`.
+    /// The segments from the top down; empty for `/`.
     pub fn segments(&self) -> impl Iterator<Item = &str> {
         self.0.split('/').filter(|segment| !segment.is_empty())
     }
 
-    /// The path one segment up, whether or not such a namespace exists; none for `/`.
+    /// The path one segment up, whether or not that namespace exists; `None` for `/`.
     pub fn parent(&self) -> Option<Self> {
         let cut = self.0.rfind('/')?;
         match (self.is_root(), cut) {
@@ -150,7 +139,7 @@ impl NamespacePath {
         std::iter::successors(Some(self.clone()), Self::parent)
     }
 
-    /// This path and every one above it as texts, nearest first, ending with `/`.
+    /// Like `self_and_ancestors`, but yields string slices without allocating.
     pub fn lineage(&self) -> impl Iterator<Item = &str> {
         std::iter::successors(Some(self.as_str()), |path| match path.rfind('/')? {
             0 => (path.len() > 1).then_some("/"),
@@ -174,7 +163,8 @@ impl NamespacePath {
         }
     }
 
-    /// Last segment and what is above it; none for `/`. The segment may name a key: see [`ConfigKey::parse`].
+    /// Splits into the parent and the last segment; `None` for `/`. The segment may name a key: see
+    /// [`ConfigKey::parse`].
     pub fn split_last(&self) -> Option<(Self, &str)> {
         let parent = self.parent()?;
         let name = self.0.rsplit('/').next()?;
@@ -188,12 +178,10 @@ impl NamespacePath {
 pub struct ConfigKey(String);
 
 impl ConfigKey {
-    /// Longest key in bytes.
     pub const MAX_BYTES: usize = 253;
     /// The rule for keys, for error messages.
     pub const RULE: &str = "1 to 253 bytes of visible characters and inner spaces, without /";
 
-    /// Parses one key.
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if text.len() > Self::MAX_BYTES {
             return Err(IdError::TooLong {
@@ -222,13 +210,12 @@ impl ConfigKey {
         }
     }
 
-    /// The key as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Characters of a UID (RFC 9562).
+/// Length of a Kubernetes UID (RFC 9562).
 const UID_LENGTH: usize = 36;
 
 /// Id of a cluster: the UID of its `ConfmanCluster`. 1 to 64 characters of `[A-Za-z0-9_-]`.
@@ -237,7 +224,6 @@ const UID_LENGTH: usize = 36;
 pub struct ClusterId(String);
 
 impl ClusterId {
-    /// Parses an id.
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if is_id(text) {
             Ok(Self(text.to_owned()))
@@ -246,12 +232,11 @@ impl ClusterId {
         }
     }
 
-    /// The id as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// UID of the object that declares it: each recovery puts a number behind it, as in `UID-2`.
+    /// The UID of the `ConfmanCluster`, without the numeric suffix that a recovery appends, as in `UID-2`.
     pub fn object_uid(&self) -> &str {
         let (uid, number) = self.0.rsplit_once('-').unwrap_or((&self.0, ""));
         let is_recovered = uid.len() == UID_LENGTH && number.bytes().all(|byte| byte.is_ascii_digit());
@@ -265,7 +250,6 @@ impl ClusterId {
 pub struct RequestId(String);
 
 impl RequestId {
-    /// Parses an id.
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if is_id(text) {
             Ok(Self(text.to_owned()))
@@ -274,13 +258,12 @@ impl RequestId {
         }
     }
 
-    /// The id as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// `Display`, and the conversions that serde goes through, for names that hold their text and have a `parse`.
+/// Implements `Display` and the `String` conversions that serde uses, for string newtypes with a `parse` function.
 macro_rules! text_conversions {
     ($error:ty: $($name:ident),+) => {$(
         impl std::fmt::Display for $name {
@@ -310,7 +293,7 @@ fn is_segment(text: &str) -> bool {
     matches_label_format(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'_' | b'-'))
 }
 
-/// Why `text` is not a key, if it is not.
+/// Returns why `text` is not a valid key, or `None` if it is.
 fn invalid_key_reason(text: &str) -> Option<String> {
     let code = |character: char| format!("U+{:04X}", u32::from(character));
     let reason_for = |character: char| match character {
@@ -334,6 +317,7 @@ fn invalid_key_reason(text: &str) -> Option<String> {
     }
 }
 
+/// Returns whether `text` has 1 to 63 bytes, with `edge` accepting the first and last and `inner` the others.
 fn matches_label_format(text: &str, edge: impl Fn(u8) -> bool, inner: impl Fn(u8) -> bool) -> bool {
     match text.as_bytes() {
         [] => false,
@@ -367,7 +351,7 @@ pub struct LogPosition {
 pub struct Timestamp(i64);
 
 impl Timestamp {
-    /// From milliseconds since the epoch, limited to the years 1970 to 9999 (and there to what can be written as text).
+    /// From milliseconds since the epoch, clamped to the range that can be formatted: the years 1970 to 9999.
     pub fn from_millis(millis: i64) -> Self {
         Self(millis.clamp(0, jiff::Timestamp::MAX.as_second() * 1000))
     }
@@ -377,7 +361,7 @@ impl Timestamp {
         self.0
     }
 
-    /// Parses RFC 3339; finer than milliseconds is cut.
+    /// Parses RFC 3339, truncating to milliseconds.
     pub fn parse(text: &str) -> Result<Self, IdError> {
         text.parse::<jiff::Timestamp>()
             .map(|time| Self::from_millis(time.as_millisecond()))

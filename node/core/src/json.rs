@@ -1,24 +1,22 @@
-//! JSON text as a tree that keeps every number and every member exactly as written, so that it can be compared and rendered.
+//! A JSON parser that keeps numbers and member order exactly as written, for comparing and rendering values.
 
 use std::borrow::Cow;
 
 /// One node of a document: its text and, for objects and arrays, its children in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Json<'t> {
-    /// The whole text of the node, white space around it removed.
+    /// The node's source text, without surrounding white space.
     pub text: &'t str,
-    /// What it is.
     pub node: JsonNode<'t>,
 }
 
-/// What a node is.
+/// The kind of a JSON node, with its children.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JsonNode<'t> {
     /// null, a boolean or a number.
     Plain,
     /// A string, decoded.
     Text(Cow<'t, str>),
-    /// An array.
     Array(Vec<Json<'t>>),
     /// An object; names are decoded and in the order of the text.
     Object(Vec<Member<'t>>),
@@ -27,25 +25,26 @@ pub enum JsonNode<'t> {
 /// Name and value of a member of an object.
 pub type Member<'t> = (Cow<'t, str>, Json<'t>);
 
-/// Why a text was not read.
+/// Why a text could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotJson {
-    /// It is not JSON.
+    /// Invalid JSON syntax.
     Malformed,
-    /// It is nested deeper than [`MAX_DEPTH`].
+    /// Nested deeper than [`MAX_DEPTH`].
     TooDeep,
 }
 
-/// Deepest nesting that is read: more than any value has ([`crate::value::ConfigValue::MAX_DEPTH`]) and any document around one.
+/// Maximum nesting depth. It exceeds [`crate::value::ConfigValue::MAX_DEPTH`] to leave space for a document around a
+/// value.
 pub const MAX_DEPTH: usize = 96;
 
 impl<'t> Json<'t> {
-    /// Parses `text`; none if it is not JSON or nested deeper than [`MAX_DEPTH`].
+    /// Parses `text`, or returns `None` if it is invalid or nested deeper than [`MAX_DEPTH`].
     pub fn parse(text: &'t str) -> Option<Self> {
         Self::read(text).ok()
     }
 
-    /// Parses `text`, or says why not.
+    /// Like `parse`, but returns the reason for a failure.
     pub fn read(text: &'t str) -> Result<Self, NotJson> {
         let mut reader = Parser {
             text,
@@ -80,7 +79,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Steps over `byte` and the white space around it.
+    /// Consumes `byte` and the white space around it. Returns false if the next byte is another one.
     fn consume(&mut self, byte: u8) -> bool {
         self.skip_space();
         if self.peek() != Some(byte) {
@@ -190,7 +189,7 @@ impl<'t> Parser<'t> {
     }
 }
 
-/// RFC 8259 section 6.
+/// Returns whether `text` matches the number grammar of RFC 8259 section 6.
 fn is_number(text: &str) -> bool {
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let text = text.strip_prefix('-').unwrap_or(text);
@@ -207,7 +206,7 @@ fn is_number(text: &str) -> bool {
         && exponent.is_none_or(digits)
 }
 
-/// `name` as a token of a JSON pointer (RFC 6901): with `/` before it, `~` and `/` in it escaped.
+/// Formats `name` as a JSON pointer token (RFC 6901): prefixed with `/`, and with `~` and `/` escaped.
 pub fn pointer_token(name: &str) -> String {
     format!("/{}", name.replace('~', "~0").replace('/', "~1"))
 }
@@ -271,7 +270,7 @@ mod tests {
         #[test]
         fn parser_agrees_with_serde_json(text in "[\\[\\]{},:\"\\\\ 0-9eE.+\\-a-c]{0,12}|true|null|\"\\PC{0,8}\"") {
             let known = serde_json::from_str::<&serde_json::value::RawValue>(&text).is_ok();
-            // A raw value skips over strings without decoding them; those with a bad escape are refused here.
+            // `RawValue` skips strings without decoding them, so it accepts bad escapes that this parser rejects.
             prop_assert!(known || Json::parse(&text).is_none(), "{text}");
             if serde_json::from_str::<serde_json::Value>(&text).is_ok() {
                 prop_assert!(Json::parse(&text).is_some(), "{text}");

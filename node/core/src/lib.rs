@@ -1,8 +1,12 @@
-//! The governance rules of Confman as one pure crate: no clock, randomness, I/O, Raft, HTTP or Kubernetes.
+//! Confman's domain types and governance rules, as a pure crate: no clock, randomness, I/O, Raft, HTTP or Kubernetes.
 //!
-//! A committed [`proposal::Proposal`] and a [`state::StateView`] go into [`apply::apply`]; an [`apply::Transition`]
-//! (outcome or rejection, and the [`state::Change`]s to write) comes out. Every replica runs the same function over the
-//! same log and so reaches the same state.
+//! [`apply::apply`] takes a committed [`proposal::Proposal`] and a [`state::StateView`]. It returns an
+//! [`apply::Transition`]: an outcome or a rejection, and the [`state::Change`]s to write. Every replica runs it over
+//! the same log, and so reaches the same state.
+//!
+//! The main records are in `namespace`, `entry`, `publish_request` and `audit`. `stamp` defines the signed attestations
+//! that carry a Kubernetes user's identity, and `effect` computes how a change reaches inheriting namespaces.
+//! Throughout the crate, a *lineage* is a namespace followed by its existing ancestors, nearest first.
 
 #[doc(hidden)]
 #[rustfmt::skip]

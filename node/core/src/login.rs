@@ -20,23 +20,22 @@ use crate::principal::{Actor, Principal};
 use crate::proposal::Command;
 use crate::stamp::{Signed, StampedUser, Statement, stamp_digest};
 
-/// Start of every login token.
 const PREFIX: &str = "confman-login.";
 /// Key id of a proof; the key itself is in the stamp.
 const PROOF_KEY_ID: &str = "login";
-/// How far the time of a proof or stamp may be from a node's clock.
+/// Maximum difference between the time of a proof or stamp and a node's clock.
 const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
-/// `field` of the problem with which a node refuses a login token. Nodes that predate logins name `Authorization`.
+/// The `field` of the HTTP problem with which a node rejects a login token. Nodes that predate logins use
+/// `Authorization`.
 pub const PROBLEM_FIELD: &str = "Kubernetes login";
 
 /// Binds a Kubernetes user to a public key for [`Self::LIFETIME_MS`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LoginStatement {
-    /// The only cluster that accepts it.
+    /// The only cluster that accepts this login.
     pub cluster_id: ClusterId,
-    /// Who.
     pub user: StampedUser,
     /// Ed25519 public key of the user's client, 32 bytes.
     #[serde(with = "crate::base64_bytes")]
@@ -53,7 +52,6 @@ impl LoginStatement {
     /// How long a login is valid: ten minutes.
     pub const LIFETIME_MS: i64 = 10 * 60_000;
 
-    /// When it stops being valid.
     pub fn expires_at(&self) -> Timestamp {
         Timestamp::from_millis(self.time.as_millis().saturating_add(Self::LIFETIME_MS))
     }
@@ -63,16 +61,16 @@ impl LoginStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequestHead {
-    /// Such as `GET`.
+    /// The HTTP method, such as `GET`.
     pub method: String,
     /// Path and query, as sent.
     pub target: String,
-    /// Those of [`Self::HEADERS`] that it has, as sent.
+    /// The headers from [`Self::HEADERS`] that are present, as sent.
     pub headers: BTreeMap<String, String>,
 }
 
 impl RequestHead {
-    /// The headers that change what a request does. `idempotency-key` makes a replayed write a repeat.
+    /// The headers that affect what a request does. Covering `idempotency-key` makes a replayed write a no-op.
     pub const HEADERS: [&str; 5] = [
         "content-type",
         "idempotency-key",
@@ -81,7 +79,7 @@ impl RequestHead {
         "last-event-id",
     ];
 
-    /// The head of a request whose headers `header` finds by their lower-case names.
+    /// Builds the head, calling `header` to look up each covered header by its lower-case name.
     pub fn new(method: &str, target: String, header: impl Fn(&str) -> Option<String>) -> Self {
         let headers = Self::HEADERS
             .into_iter()
@@ -100,11 +98,10 @@ impl RequestHead {
 pub struct Proof {
     /// [`stamp_digest`] of the login, which names the cluster.
     pub login: Digest,
-    /// The request.
     pub request: RequestHead,
-    /// Digest of its body.
+    /// Digest of the request body.
     pub body: Digest,
-    /// When it was sent.
+    /// When the request was signed.
     pub time: Timestamp,
 }
 
@@ -112,10 +109,10 @@ impl Statement for Proof {
     const KIND: &'static str = "confman.io/login-proof/v1";
 }
 
-/// Why a login token is refused.
+/// Why a login token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginTokenError {
-    /// It cannot be parsed, or names a user or group that no role could name.
+    /// The token cannot be parsed, or has a user or group name that is not a valid role subject.
     #[error("the login token is malformed")]
     Malformed,
     /// The stamp is for another cluster.
@@ -168,14 +165,14 @@ impl LoginToken {
         Self { stamp, proof }
     }
 
-    /// The bearer token.
+    /// Encodes the token for the `Authorization: Bearer` header.
     pub fn encode(&self) -> String {
         let stamp = URL_SAFE_NO_PAD.encode(canonical_json(&self.stamp));
         let proof = URL_SAFE_NO_PAD.encode(canonical_json(&self.proof));
         format!("{PREFIX}{stamp}.{proof}")
     }
 
-    /// Whether a bearer token is meant as a login token.
+    /// Returns whether `bearer` has the prefix of a login token.
     pub fn is_login_token(bearer: &str) -> bool {
         bearer.starts_with(PREFIX)
     }
@@ -190,9 +187,9 @@ impl LoginToken {
         })
     }
 
-    /// Verifies both signatures and returns the user. `key` is the cluster's stamp key with the stamp's key id.
+    /// Verifies both signatures and returns the user. `key` is the cluster's stamp key with the stamp's key ID.
     ///
-    /// This holds for the whole life of the login. Whoever receives a request also calls [`Self::check_fresh`],
+    /// This passes for the login's whole lifetime, so the receiver of a request must also call [`Self::check_fresh`],
     /// [`Self::check_head`] and [`Self::check_body`].
     pub fn verify(
         &self,
@@ -223,20 +220,20 @@ impl LoginToken {
         is_valid.then_some(actor).ok_or(LoginTokenError::Malformed)
     }
 
-    /// Refuses a proof that was not made about `now`.
+    /// Rejects a proof that was signed more than a minute before or after `now`.
     pub fn check_fresh(&self, now: Timestamp) -> Result<(), LoginTokenError> {
         let age = now.as_millis().saturating_sub(self.proof.statement.time.as_millis());
         let is_fresh = (-MAX_CLOCK_SKEW_MS..=MAX_CLOCK_SKEW_MS).contains(&age);
         is_fresh.then_some(()).ok_or(LoginTokenError::StaleProof)
     }
 
-    /// Refuses a proof for another method, target or headers.
+    /// Rejects a proof for another method, target or headers.
     pub fn check_head(&self, request: &RequestHead) -> Result<(), LoginTokenError> {
         let is_same = self.proof.statement.request == *request;
         is_same.then_some(()).ok_or(LoginTokenError::OtherRequest)
     }
 
-    /// Refuses a proof for another body.
+    /// Rejects a proof for another body.
     pub fn check_body(&self, body: &[u8]) -> Result<(), LoginTokenError> {
         let is_same = self.proof.statement.body == Digest::of(body);
         is_same.then_some(()).ok_or(LoginTokenError::OtherRequest)
@@ -253,8 +250,9 @@ pub fn public_key(private_key: &[u8; 32]) -> [u8; 32] {
     SigningKey::from_bytes(private_key).verifying_key().to_bytes()
 }
 
-/// Whether a Kubernetes login may give `command`: drafts and administration. Submitting, reviewing and publishing stay with
-/// Kubernetes objects, where RBAC and the admission policies apply. An allowlist, so new commands are refused.
+/// Returns whether a Kubernetes login may issue `command`: only drafts and administration. Submitting, reviewing and
+/// publishing must use Kubernetes objects, where RBAC and the admission policies apply. This is an allowlist, so new
+/// commands are denied.
 pub const fn permits(command: &Command) -> bool {
     matches!(
         command,

@@ -1,4 +1,4 @@
-//! What a change of governance loosens, and whose words that is.
+//! Loosenings: the parts of a governance change that weaken a rule and so need approval, each with its authors.
 
 use std::collections::BTreeSet;
 
@@ -7,27 +7,27 @@ use serde::{Deserialize, Serialize};
 use crate::digest::Digest;
 use crate::principal::Principal;
 
-/// One thing that a change of governance loosens.
+/// One way in which a governance change weakens the rules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Loosening {
-    /// In a line: the field, or whose role, and what it becomes.
+    /// A one-line description: the field or role that changes, and its new value.
     pub what: String,
-    /// Digest of a text that several people may write in, such as a schema; none where the line says everything.
+    /// Digest of content that several people may edit, such as a schema. `None` if `what` describes the change fully.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Digest>,
-    /// Whose words it is, under every name of theirs: none of them agrees to it.
+    /// The authors of this loosening, under all their names. None of them may approve it.
     #[serde(default)]
     pub written_by: BTreeSet<Principal>,
 }
 
 impl Loosening {
-    /// Most of them that are named in a line.
+    /// Maximum loosenings listed in a summary.
     const MAX_IN_SUMMARY: usize = 8;
-    /// Ends a line that does not name all of them.
+    /// The end of a summary that omits some loosenings.
     pub const MORE: &str = "see the publish request";
 
-    /// One of which the line says everything.
+    /// A loosening that `what` describes fully.
     pub(crate) const fn new(what: String) -> Self {
         Self {
             what,
@@ -36,7 +36,7 @@ impl Loosening {
         }
     }
 
-    /// One that is another `text`.
+    /// A loosening that replaces content, which is identified by the digest of `text`.
     pub(crate) fn with_content(what: &str, text: &impl Serialize) -> Self {
         Self {
             text: Some(Digest::of_canonical(text)),
@@ -44,7 +44,7 @@ impl Loosening {
         }
     }
 
-    /// All of `loosened` in a line; empty where there is nothing.
+    /// Joins the descriptions into one line, which is empty if there are none.
     pub(crate) fn summary(loosened: &[Self]) -> String {
         let named = loosened
             .iter()
@@ -57,12 +57,12 @@ impl Loosening {
         }
     }
 
-    /// Says whose words each of `loosened` is, which `author` asks for.
+    /// Assigns authors to each of `loosened`, which `author` requests.
     ///
-    /// An object is edited from what it said before, also where that was refused. So whoever writes it anew, for whatever reason,
-    /// asks for the words of others too: what was `asked_before` stays theirs for as long as it is asked for, and they do not
-    /// agree to it. Where a text is another one than before, nobody can tell whose part is whose: it is everybody's. The author
-    /// is no writer of what was there before: were they one, two admins could never agree on it.
+    /// An object keeps its content even after that was rejected, so anyone who edits it also requests the loosenings of
+    /// others. A loosening that is in `earlier` keeps its authors, who still may not approve it. If its content has
+    /// changed, the parts cannot be separated, so `author` is added. Otherwise `author` is not added, or two admins
+    /// could never approve it.
     pub(crate) fn attribute(loosened: Vec<Self>, earlier: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
         let written_by = |loosening: &Self| match earlier.iter().find(|before| before.what == loosening.what) {
             None => author.clone(),

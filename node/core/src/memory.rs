@@ -1,4 +1,4 @@
-//! The replicated state in memory: for tests, and the yardstick for the one on disk.
+//! An in-memory implementation of the replicated state, for tests and as the reference for the on-disk store.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -35,7 +35,7 @@ pub struct MemoryState {
     deliveries: BTreeMap<String, Delivery>,
     target_health: BTreeMap<(NamespacePath, String), TargetHealth>,
     idempotency: BTreeMap<Digest, IdempotencyRecord>,
-    /// When each of them ends. Written and deleted beside the records, as on disk, so that both forget the same.
+    /// The idempotency records by expiry time. Maintained separately, as on disk, so that both prune the same records.
     idempotency_expiries: BTreeSet<(Timestamp, Digest)>,
     audit: Vec<AuditEvent>,
 }
@@ -142,7 +142,7 @@ impl MemoryState {
         self.drafts.values()
     }
 
-    /// Every delivery that is not finished, by id.
+    /// Every unfinished webhook delivery, ordered by ID.
     pub fn deliveries(&self) -> impl Iterator<Item = &Delivery> {
         self.deliveries.values()
     }
@@ -152,7 +152,6 @@ impl MemoryState {
         &self.audit
     }
 
-    /// Every publish request.
     pub fn requests(&self) -> impl Iterator<Item = &PublishRequest> {
         self.requests.values()
     }

@@ -1,4 +1,5 @@
-//! Config namespaces: settings and claims.
+//! Config namespaces and their settings: roles, workflow, schema binding, retention, and the claim of the managing
+//! object. `lineage` resolves the settings that a namespace inherits.
 
 mod freeze;
 mod lineage;
@@ -24,14 +25,14 @@ pub use self::lineage::{
 };
 pub use crate::compat::namespace::*;
 
-/// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes refuse an automatic
-/// undo whose window would end first.
+/// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject an
+/// automatic undo whose window would expire first.
 pub const SOAK_LABEL: &str = "confman.io/soak";
 
-/// Who holds which role here.
+/// The subjects that have each role in a namespace.
 pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
 
-/// What must happen before a change is published. What is left out is as in [`Workflow::REVIEWED`].
+/// The review and publishing policy of a namespace. Omitted fields default to [`Workflow::REVIEWED`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Workflow {
@@ -39,44 +40,44 @@ pub struct Workflow {
     pub require_approval: bool,
     /// Distinct eligible approvers needed, 1 to 16.
     pub min_approvers: u8,
-    /// Who publishes what is approved; none: at once, in the name of the last approver.
+    /// How approved requests are published. Default: automatically, in the name of the last approver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publish: Option<PublishMode>,
-    /// How a rollback is done; none: like any other change.
+    /// How rollbacks are done. Default: reviewed like any other change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<RollbackMode>,
-    /// Where people may ask and review; none: where the namespace is managed from.
+    /// The channels open for requests and reviews. Default: the channel that manages the namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub channels: Option<Channels>,
-    /// Most keys that one request may change; none: as many as a request holds.
+    /// Maximum keys that one request may change. Default: only the global limit applies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_keys_per_request: Option<u16>,
-    /// What a warning about a change does; none: it is shown.
+    /// Whether warnings block a change. Default: they are only shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
-    /// The undo window of a request that names none; none: that of the nearest ancestor that has one, else no undo.
+    /// The undo window for requests that set none. Default: that of the nearest ancestor that has one, or else no undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub default_undo_window: Option<Period>,
-    /// The longest undo window, zero for no undo; none: [`Self::MAX_UNDO_WINDOW`].
+    /// The maximum undo window; zero disables undo. Default: [`Self::MAX_UNDO_WINDOW`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_undo_window: Option<Period>,
-    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits; none: as in its
-    /// ancestors, else the cluster's default.
+    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: as
+    /// in its ancestors, or else the cluster's default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
 }
 
-/// What a warning about a change does.
+/// How warnings about a change are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WarningMode {
-    /// It is shown to the submitter and the reviewers.
+    /// Warnings are shown to the requester and the reviewers.
     Warn,
-    /// The change is refused.
+    /// A change with warnings is rejected.
     Deny,
 }
 
-/// Who publishes what is approved.
+/// How an approved request is published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum PublishMode {
@@ -86,23 +87,23 @@ pub enum PublishMode {
     Manual,
 }
 
-/// How a rollback is done.
+/// Whether a rollback needs review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RollbackMode {
-    /// A publisher rolls back at once; audited as such.
+    /// A publisher rolls back without review; audited as a rollback.
     Instant,
-    /// By a publish request of operation `Rollback`.
+    /// A rollback needs a publish request with the operation `Rollback`.
     Reviewed,
 }
 
-/// Where people ask and review. At least one is open.
+/// The channels through which requests and reviews may arrive. At least one is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Channels {
-    /// By objects, with the stamps of admission.
+    /// Kubernetes objects, stamped by admission.
     pub kubernetes: bool,
-    /// By the interface of the nodes, with a login of its own.
+    /// The nodes' HTTP API, with its own authentication.
     pub http: bool,
 }
 
@@ -110,14 +111,13 @@ pub struct Channels {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Channel {
-    /// Objects and stamps.
+    /// Kubernetes objects, stamped by admission.
     Kubernetes,
-    /// The interface of the nodes.
+    /// The nodes' HTTP API, with its own authentication.
     Http,
 }
 
 impl Channels {
-    /// Every one of them.
     pub const BOTH: Self = Self {
         kubernetes: true,
         http: true,
@@ -132,23 +132,23 @@ impl Channels {
     }
 }
 
-/// How long superseded versions stay. Both limits must be exceeded before one is dropped; the live version, the one
-/// before it and pinned ones always stay.
+/// How long superseded versions are kept. A version is dropped only once both limits are exceeded. The live version,
+/// the one before it and pinned versions are always kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HistoryRetention {
-    /// Versions of a key that stay at least, 2 or more.
+    /// Minimum versions to keep per key; 2 or more.
     pub versions: u32,
-    /// Days that a version stays at least.
+    /// Minimum days to keep a version.
     pub days: u32,
 }
 
 impl HistoryRetention {
-    /// Fewest versions that it may keep: the live one and the one before it.
+    /// The lower bound of `versions`: the live version and the one before it.
     pub const MIN_VERSIONS: u32 = 2;
 }
 
-/// The schema that a namespace's object must hold.
+/// The schema that a namespace's values, taken as one JSON object, must satisfy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum SchemaBinding {
@@ -158,18 +158,18 @@ pub enum SchemaBinding {
     Stored(SchemaReference),
 }
 
-/// One revision of a stored schema; immutable.
+/// A reference to an immutable revision of a stored schema.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SchemaReference {
-    /// Path behind `/schemas`; its nearest namespace's admins own it.
+    /// The path after `/schemas`. The admins of the nearest namespace own the schema.
     pub path: NamespacePath,
-    /// 1, 2, 3 … per path.
+    /// Counts up from 1 for each path.
     pub revision: u64,
 }
 
 impl Workflow {
-    /// Most approvers a namespace may ask for.
+    /// The upper bound of `min_approvers`.
     pub const MAX_APPROVERS: u8 = 16;
     /// The longest undo window that a namespace may allow.
     pub const MAX_UNDO_WINDOW: Period = Period::from_secs(7 * 24 * 3600);
@@ -188,7 +188,8 @@ impl Workflow {
         protect_inherited: None,
     };
 
-    /// Both rules at once: the stricter of each. A default is no rule, so that of `self` comes first.
+    /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` is not a rule, so that of
+    /// `self` wins.
     #[must_use]
     pub fn stricter(self, other: Self) -> Self {
         Self {
@@ -215,7 +216,7 @@ impl Workflow {
         }
     }
 
-    /// The cluster version that it needs.
+    /// The minimum cluster version that supports the fields in use.
     pub const fn cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
         if self.protect_inherited.is_some() {
@@ -227,22 +228,22 @@ impl Workflow {
         }
     }
 
-    /// The longest undo window that it allows.
+    /// The maximum undo window, with the default applied.
     pub fn longest_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
     }
 
-    /// True if a change with a warning is refused.
+    /// Returns whether a change with warnings is rejected.
     pub fn denies_warnings(self) -> bool {
         self.warnings == Some(WarningMode::Deny)
     }
 
-    /// True if a publisher may roll back at once.
+    /// Returns whether a publisher may roll back without review.
     pub fn allows_instant_rollback(self) -> bool {
         self.rollback == Some(RollbackMode::Instant)
     }
 
-    /// True if what is approved waits for a publisher.
+    /// Returns whether approved requests need a manual publish.
     pub fn waits_for_publisher(self) -> bool {
         self.publish == Some(PublishMode::Manual)
     }
@@ -266,54 +267,54 @@ pub struct Claim {
     pub uid: String,
 }
 
-/// What a declaration sets. The governance fields are covered by the governance stamp; the descriptive ones are not.
+/// The settings of a namespace. The governance stamp covers `governance` and `webhooks`, but not the descriptive
+/// fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NamespaceSettings {
-    /// Descriptive: at most 128 bytes.
+    /// At most 128 bytes.
     #[serde(default)]
     pub display_name: Option<String>,
-    /// Descriptive: at most 2 KiB.
+    /// At most 2 KiB.
     #[serde(default)]
     pub description: Option<String>,
-    /// Descriptive: at most 64, of 63 and 256 bytes.
+    /// At most 64 labels, with names of up to 63 bytes and values of up to 256.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-    /// Who is told what happens here, at most 16. A stamp binds them too.
+    /// The targets notified of events in this namespace; at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WebhookTarget>,
-    /// Governance: the part that a stamp binds.
     pub governance: Governance,
 }
 
-/// The governance fields of a namespace. What is left out is as in [`Governance::inherited`].
+/// The governance fields of a namespace. Omitted fields default to [`Governance::inherited`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default = "Governance::inherited")]
 pub struct Governance {
     /// Contact of the owning team, at most 256 bytes.
     pub owner: Option<String>,
-    /// Whether role assignments of the parent also hold here. The workflow floor is inherited either way.
+    /// Whether the ancestors' roles, values and schemas also apply here. The workflow floor is inherited either way.
     pub inherit: bool,
     /// Role assignments, at most 256 subjects in all.
     pub roles: RoleAssignments,
-    /// None: the floor of the ancestors.
+    /// `None` uses the workflow floor of the ancestors.
     pub workflow: Option<Workflow>,
-    /// What values must look like; none: whatever the ancestors ask for.
+    /// The schema for this namespace's values. With `None`, only inherited schemas apply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema: Option<SchemaBinding>,
-    /// How long superseded versions stay; none: as in the nearest ancestor that says, else for ever.
+    /// How long superseded versions are kept. `None` uses the nearest ancestor's setting, or else keeps them forever.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub history_retention: Option<HistoryRetention>,
-    /// Whether the namespace is deleted with its object, once nothing is in it.
+    /// Whether deleting the `ConfigNamespace` object also deletes the namespace, provided that it is empty.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub goes_with_object: bool,
-    /// When nothing is published here or below.
+    /// A period during which nothing is published here or in descendants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub freeze: Option<Freeze>,
 }
 
 impl Governance {
-    /// Nothing of its own: everything as in the ancestors.
+    /// Governance that sets nothing and inherits everything from the ancestors.
     pub fn inherited() -> Self {
         Self {
             owner: None,
@@ -327,14 +328,14 @@ impl Governance {
         }
     }
 
-    /// The cluster version that it needs.
+    /// The minimum cluster version that supports the fields in use.
     pub fn cluster_version(&self) -> u16 {
         let of_freeze = 1 + u16::from(self.freeze.is_some());
         self.workflow.map_or(1, Workflow::cluster_version).max(of_freeze)
     }
 
-    /// The stored schema that this binds and what held `before` did not. Who binds it must be allowed to read it, since what a schema
-    /// would break quotes it; what was bound stays.
+    /// The stored schema that `self` binds and `before` did not. The caller must be allowed to read it, because
+    /// violations quote it. An existing binding is not checked again.
     pub fn newly_bound(&self, before: Option<&Self>) -> Option<&SchemaReference> {
         match &self.schema {
             Some(SchemaBinding::Stored(reference)) => {
@@ -345,7 +346,8 @@ impl Governance {
         }
     }
 
-    /// The inline schema that this binds and what held `before` did not. The same goes for the stored schemas that it refers to.
+    /// The inline schema that `self` binds and `before` did not. The caller must be allowed to read the stored schemas
+    /// that it refers to.
     pub fn newly_inlined(&self, before: Option<&Self>) -> Option<&str> {
         match &self.schema {
             Some(SchemaBinding::Inline(text)) if before.is_none_or(|before| before.schema != self.schema) => Some(text),
@@ -355,18 +357,13 @@ impl Governance {
 }
 
 impl NamespaceSettings {
-    /// Longest display name in bytes.
     pub const MAX_DISPLAY_NAME_BYTES: usize = 128;
-    /// Longest description in bytes.
     pub const MAX_DESCRIPTION_BYTES: usize = 2048;
-    /// Most labels.
     pub const MAX_LABELS: usize = 64;
-    /// Longest name of a label in bytes.
     pub const MAX_LABEL_NAME_BYTES: usize = 63;
-    /// Longest value of a label in bytes.
     pub const MAX_LABEL_VALUE_BYTES: usize = 256;
 
-    /// The cluster version that they need.
+    /// The minimum cluster version that supports the fields in use.
     pub fn cluster_version(&self) -> u16 {
         if self.webhooks.iter().any(|target| target.values.is_some()) {
             return EFFECTIVE_VIEWS;
@@ -374,13 +371,13 @@ impl NamespaceSettings {
         self.governance.cluster_version()
     }
 
-    /// The rollouts and the watch in their label; empty without one.
+    /// Parses the safeguards label. Empty if the label is missing or invalid.
     pub fn safeguards(&self) -> Safeguards {
         let label = self.labels.get(SAFEGUARDS_LABEL);
         label.and_then(|text| Safeguards::parse(text).ok()).unwrap_or_default()
     }
 
-    /// Settings of these governance fields and nothing else.
+    /// Settings with the given governance and all other fields empty.
     pub fn from_governance(governance: Governance) -> Self {
         Self {
             display_name: None,
@@ -393,9 +390,8 @@ impl NamespaceSettings {
 }
 
 impl Governance {
-    /// Longest owner in bytes.
     pub const MAX_OWNER_BYTES: usize = 256;
-    /// Most subjects in all role assignments together.
+    /// Maximum subjects across all role assignments.
     pub const MAX_SUBJECTS: usize = 256;
 }
 
@@ -405,35 +401,31 @@ impl fmt::Display for Claim {
     }
 }
 
-/// A config namespace as replicated.
+/// The replicated record of a config namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConfigNamespace {
-    /// Its path.
     pub path: NamespacePath,
-    /// The object that manages it; none for `/` until one adopts it, and after its object is deleted.
+    /// The managing object. `None` if no object has adopted the namespace, or the object was deleted.
     pub claim: Option<Claim>,
-    /// Its settings.
     pub settings: NamespaceSettings,
-    /// Digest of the governance stamp in force; none where no stamp made it.
+    /// Digest of the governance stamp in force; `None` if the settings did not come from a stamp.
     pub governance_stamp: Option<Digest>,
     /// Proposal time of creation.
     pub created_at: Timestamp,
-    /// Who created it.
     pub created_by: Principal,
     /// Proposal time of the last change.
     pub updated_at: Timestamp,
-    /// Who changed it last.
     pub updated_by: Principal,
     /// Log index of the last change.
     pub revision: u64,
-    /// The last request for looser settings, open or refused; none once the settings have changed since.
+    /// The last open or rejected request for looser settings. Cleared when the settings change.
     #[serde(default)]
     pub governance_request: Option<RequestId>,
 }
 
 impl ConfigNamespace {
-    /// What this namespace itself asks for; `/` always asks for something, so that saying nothing there lifts no floor.
+    /// This namespace's own workflow. `/` always has one, so that leaving it unset there does not remove the floor.
     pub fn own_workflow(&self) -> Option<Workflow> {
         let root_default = self.path.is_root().then_some(Workflow::REVIEWED);
         self.settings.governance.workflow.or(root_default)
@@ -447,7 +439,7 @@ impl ConfigNamespace {
     }
 }
 
-/// Digest of what the governance stamp binds: the governance fields of a namespace, and who is told what happens there.
+/// The digest that a governance stamp binds: the namespace's governance fields, webhooks and safeguards.
 pub fn governance_digest(settings: &NamespaceSettings) -> Digest {
     let inline_schema = match &settings.governance.schema {
         Some(SchemaBinding::Inline(text)) => Some(Digest::of(text.as_bytes())),
@@ -456,7 +448,7 @@ pub fn governance_digest(settings: &NamespaceSettings) -> Digest {
     governance_digest_with(settings, inline_schema)
 }
 
-/// The same for whoever knows of the inline schema only its digest, SHA-256 of its text.
+/// Like `governance_digest`, for callers that have only the SHA-256 digest of the inline schema's text.
 pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Option<Digest>) -> Digest {
     let mut governance = settings.governance.clone();
     if inline_schema.is_some() {
@@ -470,7 +462,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
     })
 }
 
-/// What a governance stamp binds.
+/// The fields that a governance stamp binds.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct GovernanceDigestInput<'a> {

@@ -1,4 +1,4 @@
-//! What apply answers: an outcome or a rejection.
+//! The result of applying a command: an `Outcome` if it was accepted, a `Rejection` otherwise.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,112 +10,94 @@ mod rejection;
 
 pub use rejection::Rejection;
 
-// Path of version 0.1.
+// Keeps the path of release 0.1 working.
 #[doc(hidden)]
 pub use crate::apply::Transition;
 pub use crate::compat::outcome::*;
 
-/// An accepted command.
+/// The result of an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// The cluster is bootstrapped (also answered to a repeat with the same cluster id).
+    /// The cluster is bootstrapped. Also returned for a retry with the same cluster ID.
     ClusterInitialised {
-        /// Its id.
         cluster_id: ClusterId,
     },
     /// The key may sign stamps from now on (or already could).
     StampKeyRegistered {
-        /// Its id.
         key_id: String,
     },
     /// The key's stamps are refused from now on (or already were).
     StampKeyRetired {
-        /// Its id.
         key_id: String,
     },
-    /// The namespace is as declared.
+    /// The namespace has the requested settings.
     NamespaceDeclared {
-        /// Its path.
         path: NamespacePath,
-        /// Log index of its last change.
+        /// Log index of the namespace's last change.
         revision: u64,
     },
-    /// The claim is free.
+    /// No object claims the namespace any more.
     NamespaceReleased {
-        /// The path.
         path: NamespacePath,
     },
-    /// The publish request as it is after the command.
+    /// The publish request in its state after the command.
     Request(Box<PublishRequest>),
-    /// A direct write made this version (or the value was already live).
+    /// A direct write created this version, or the value was already live.
     EntryWritten {
-        /// Version number.
         version: u64,
-        /// Digest of the value; none of a deletion.
+        /// Digest of the value; `None` for a deletion.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         digest: Option<Digest>,
-        /// Where the version was written.
+        /// The log entry that wrote the version.
         position: LogPosition,
     },
-    /// The settings loosen governance: the old ones stay in force until others agree.
+    /// The change loosens governance, so the old settings stay in force until it is approved.
     GovernancePending {
-        /// The namespace.
         path: NamespacePath,
-        /// The request that waits for them.
+        /// The governance request that awaits approval.
         request_id: RequestId,
     },
-    /// The namespace is gone.
     NamespaceDeleted {
-        /// Its path.
         path: NamespacePath,
     },
-    /// The draft as it is now.
     DraftWritten {
-        /// Digest of its value.
+        /// Digest of the draft's value.
         digest: Digest,
-        /// Log index of its last change.
+        /// Log index of the draft's last change.
         revision: u64,
     },
-    /// There is no draft any more.
     DraftDeleted,
-    /// The key is described so.
+    /// The key has the requested metadata.
     EntryDescribed,
-    /// The schema is stored under this revision.
     SchemaStored {
-        /// Its path.
         path: NamespacePath,
-        /// Its revision.
         revision: u64,
     },
-    /// What can authenticate a person is as asked for.
+    /// The identity settings are as requested.
     IdentitySet,
-    /// What governs the cluster as a whole is as asked for, or was and has been changed since.
+    /// The cluster-wide governance was applied, now or earlier. It may have been changed since.
     ClusterGoverned,
-    /// The API key works.
     ApiKeyIssued {
-        /// Its name.
         name: String,
     },
-    /// The API key works no more.
     ApiKeyRevoked {
-        /// Its name.
         name: String,
     },
-    /// The try is recorded (or was before).
+    /// The webhook delivery attempt was recorded, now or earlier.
     DeliveryRecorded,
-    /// It is noted, or was before, or another version is live.
+    /// The due rotation was recorded, now or earlier, or another version is live.
     RotationNoted,
-    /// The cluster is a new one.
+    /// The state now belongs to a new cluster.
     ClusterRecovered {
-        /// Its identity.
+        /// The new cluster's ID.
         cluster_id: ClusterId,
     },
-    /// The replicas have compared what they have come to.
+    /// The divergence check was applied.
     ReplicasCompared,
-    /// The cluster has this version, or had a higher one.
+    /// The cluster is at the requested version or a higher one.
     ClusterVersionRaised {
-        /// The one it has now.
+        /// The current cluster version.
         version: u16,
     },
 }

@@ -1,73 +1,72 @@
-//! Deprecated names of mutations, kept for programs that import them. The mutations are patches in `e2e/mutations`.
+//! Deprecated names of mutations, kept for crates that import them. The mutations are patches in `e2e/mutations`.
 
 use strum::VariantArray;
 
-/// One mistake in one rule.
+/// A deliberate bug in one governance rule, for mutation testing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::VariantNames, VariantArray)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Mistake {
     /// The same person's second approval counts again.
     ApproveTwiceCountsTwice,
-    /// An approval may be of other content.
+    /// An approval's digest is not compared with the request's.
     DigestUnchecked,
-    /// Only the requester may not approve; whoever wrote the draft may.
+    /// Authors of a draft may approve it; only the requester may not.
     ContributorMayApprove,
-    /// What is published may have been made against another version than the live one.
+    /// A request is published even if its base version has changed.
     BaseVersionUnchecked,
-    /// The floor of the ancestors does not bind a namespace.
+    /// A namespace may undercut its ancestors' workflow floor.
     ChildLoosensParent,
     /// A service account approves like a person.
     ServiceAccountCounts,
-    /// A rejection ends nothing.
+    /// A rejected request can still be approved.
     RejectedRequestApprovedLater,
     /// A rollback never needs a review.
     RollbackSkipsApproval,
-    /// Each login is a person of its own.
+    /// Aliases are ignored, so each login counts as a separate person.
     AliasIgnored,
-    /// Who is behind a login is asked when it approves, and not again.
+    /// An approver's login is resolved only once, at the time of approval.
     LoginForgotten,
-    /// What the schemas say does not matter.
+    /// Schema violations are ignored.
     VerdictIgnored,
-    /// A key that is gone is as if it had never been, so that an old request fits again.
+    /// Deleting a key resets its base version, so a stale request matches again.
     BaseComesBack,
-    /// What loosens governance is not noticed.
+    /// Loosenings are not detected.
     LooseningUnnoticed,
-    /// One admin alone says that two logins are one person.
+    /// A single admin can add an alias without approval.
     AliasByOneAdmin,
     /// A key is deleted without review also where approval is required.
     DeletionUnreviewed,
     /// One approval is enough for a deletion.
     DeletionByOne,
-    /// The last approval publishes also where a publisher is waited for.
+    /// The last approval publishes even with manual publishing.
     ManualIgnored,
-    /// A request waits for a publisher only while the settings of now say so.
+    /// Manual publishing follows only the current settings, not those at submission.
     ManualForgotten,
-    /// Whoever sees what is approved may publish it.
+    /// Any viewer may publish an approved request.
     AnyonePublishes,
-    /// What was enough once is not counted again when it is published.
+    /// Approvals are not counted again at a manual publish.
     PublisherCountsNothing,
-    /// Who wrote a draft is forgotten when it is thrown away.
+    /// A draft's contributors are forgotten when the draft is deleted.
     HandsGoneWithDraft,
-    /// A namespace may have a key that one above keeps for itself.
+    /// A namespace may override an ancestor's final key.
     FinalIgnored,
-    /// One admin alone clears what is said of a key.
+    /// A single admin can loosen a key's metadata without approval.
     LoosenedByDescription,
-    /// An old declaration counts again once something else has changed the settings.
+    /// An old stamp is accepted again after another command has changed the settings.
     OldStampCounts,
-    /// Whoever asks for words again has written them.
+    /// Resubmitting a loosening replaces its original authors.
     WritersForgotten,
 }
 
 impl Mistake {
-    /// Every mistake.
     pub const ALL: [Self; 25] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// Its name.
+    /// The mutation's name in kebab case.
     pub const fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
-    /// The mistake of this name.
+    /// Looks up a mutation by its name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|mistake| mistake.name() == name)
     }

@@ -1,14 +1,13 @@
-//! Who acts: people, groups, service accounts and API keys, compared exactly and never by display name.
+//! Principals: users, groups, service accounts and API keys. They are compared exactly, never by display name.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The realm of users that a Kubernetes API server authenticated; the default one.
+/// The default realm, for users that a Kubernetes API server authenticated.
 pub const KUBERNETES_REALM: &str = "kubernetes";
 
-/// What kind of principal a name belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PrincipalKind {
     /// A person, or a machine that logs in like one (see [`Principal::is_human`]).
@@ -26,18 +25,17 @@ pub enum PrincipalKind {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Principal {
-    /// Kind.
     pub kind: PrincipalKind,
-    /// Who vouches for the name; [`KUBERNETES_REALM`] for stamped users, ignored for service accounts and keys.
+    /// The source of the login: [`KUBERNETES_REALM`] for stamped users. Ignored for service accounts and keys.
     pub realm: String,
     /// Name within the realm, 1 to 256 bytes without control characters.
     pub name: String,
 }
 
-/// Why a subject string was refused.
+/// Why a subject string is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubjectError {
-    /// No known prefix.
+    /// The subject has no known prefix.
     #[error("subject {given:?} must be user:NAME, group:NAME, serviceaccount:NAMESPACE/NAME or key:NAME")]
     UnknownKind {
         /// The text, cut to 64 characters.
@@ -55,7 +53,6 @@ pub enum SubjectError {
 }
 
 impl Principal {
-    /// Longest name in bytes.
     pub const MAX_NAME_BYTES: usize = 256;
 
     /// A user of the Kubernetes realm.
@@ -76,7 +73,6 @@ impl Principal {
         }
     }
 
-    /// An API key by name.
     pub fn api_key(name: &str) -> Self {
         Self {
             kind: PrincipalKind::ApiKey,
@@ -133,17 +129,17 @@ impl Principal {
         })
     }
 
-    /// The courier: acts where no person does, such as at bootstrap or when an object is gone.
+    /// The operator's principal, for actions without a user, such as bootstrap or cleanup after an object is deleted.
     pub fn operator() -> Self {
         Self::user("system:confman-courier")
     }
 
-    /// The nodes themselves: act where nothing but time is the reason.
+    /// The nodes' own principal, for actions triggered by time alone.
     pub fn nodes() -> Self {
         Self::user("system:confman-node")
     }
 
-    /// True if its text form names it: of no other can a role speak.
+    /// Returns whether the text form parses back to this principal. Only such principals can be given a role.
     pub fn round_trips(&self) -> bool {
         Self::parse(&self.to_string()).as_ref() == Ok(self)
     }
@@ -188,16 +184,15 @@ impl TryFrom<String> for Principal {
     }
 }
 
-/// An authenticated caller: the principal, the groups it was seen with, and where it called from.
+/// An authenticated caller: the principal, its groups and its address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Actor {
-    /// Who.
     pub principal: Principal,
-    /// Groups, at most 200. A person also has the ARN of their trusted AWS session here.
+    /// At most 200. For a trusted AWS session, this also includes the session's ARN.
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
-    /// Peer address of the call, where there is one.
+    /// The client's address, if known.
     #[serde(default)]
     pub ip: Option<String>,
 }
@@ -212,12 +207,12 @@ impl Actor {
         }
     }
 
-    /// Every subject that a role assignment may name to mean this actor.
+    /// The subjects through which this actor can get a role: the principal and its groups.
     pub fn subjects(&self) -> impl Iterator<Item = &Principal> {
         std::iter::once(&self.principal).chain(&self.groups)
     }
 
-    /// True if one of [`Self::subjects`] is in `subjects`: the fewer are looked for among the more.
+    /// Returns whether any of [`Self::subjects`] is in `subjects`. Iterates over the smaller set.
     pub fn is_among(&self, subjects: &BTreeSet<Principal>) -> bool {
         if subjects.len() <= self.groups.len() {
             let means_actor = |subject: &Principal| *subject == self.principal || self.groups.contains(subject);

@@ -1,6 +1,7 @@
-//! What the leader offers to the log: a time, a command, and the trace it belongs to.
+//! The payload of a Raft log entry: a `Command` with the leader's timestamp and trace ID.
 //!
-//! Everything that apply may not read for itself (time, ids, who asked) is in here.
+//! Apply must be deterministic, so a proposal carries everything that it cannot read from the state: the time, IDs and
+//! the caller.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,100 +28,95 @@ pub use request::{
     WithdrawCause, WithdrawRequest,
 };
 
-/// One entry offered to the Raft log.
+/// A command that the leader proposes to the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Proposal {
-    /// Wall clock of the proposing leader. Apply never lets time run back: it uses the later of this and the last event's.
+    /// The leader's wall clock. Apply uses the last audit event's time if that is later, so time never goes backwards.
     pub proposed_at: Timestamp,
-    /// W3C trace id (32 hex digits) of the call that caused it; copied into the audit event.
+    /// W3C trace ID (32 hex digits) of the HTTP request, copied into the audit event.
     pub trace_id: Option<String>,
-    /// What tells a repeat of the call from another one, where the caller gave a key for that.
+    /// Set if the client sent an `Idempotency-Key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotency: Option<Idempotency>,
-    /// The intent.
     pub command: Command,
 }
 
-/// Every intent the state machine knows; one variant, one file under `apply/commands/`.
+/// The commands of the state machine. Each has a handler under `apply/commands/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "camelCase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Command {
-    /// Bootstraps the state: cluster record, root namespace, first stamp key. Once.
+    /// Bootstraps the state, once: the cluster record, the root namespace and the first stamp key.
     InitialiseCluster(InitialiseCluster),
     /// Adds a stamp key that a current one has signed.
     RegisterStampKey(RegisterStampKey),
-    /// Ends a stamp key early.
+    /// Retires a stamp key before it expires.
     RetireStampKey(RetireStampKey),
     /// Creates or updates a config namespace from a `ConfigNamespace` object.
     DeclareNamespace(DeclareNamespace),
-    /// Frees the claim of a deleted `ConfigNamespace` object; values stay.
+    /// Releases the claim of a deleted `ConfigNamespace` object; values stay.
     ReleaseNamespace(ReleaseNamespace),
-    /// Opens a publish request.
+    /// Opens a publish request from a `PublishRequest` object.
     SubmitRequest(SubmitRequest),
-    /// One person's approval; the last one needed publishes.
+    /// Records an approval. The last required one publishes the request.
     ApproveRequest(ReviewRequest),
-    /// One person's rejection; final.
+    /// Rejects a request, which is final.
     RejectRequest(ReviewRequest),
-    /// Ends a pending request without a decision.
+    /// Closes an open request without a decision.
     WithdrawRequest(WithdrawRequest),
-    /// Direct write of one key, only where approval is not required.
+    /// Writes a key directly, if the namespace does not require approval.
     PutEntry(PutEntry),
-    /// Direct deletion of one key, only where approval is not required.
+    /// Deletes a key directly, if the namespace does not require approval.
     DeleteEntry(DeleteEntry),
-    /// Writes the draft of one key.
     PutDraft(PutDraft),
-    /// Throws the draft of one key away.
     DeleteDraft(DeleteDraft),
-    /// Opens a publish request in the name of an authenticated caller.
+    /// Opens a publish request for a caller authenticated over HTTP.
     OpenRequest(OpenRequest),
-    /// Publishes what was approved, where that waits for a publisher.
+    /// Publishes an approved request in a namespace with manual publishing.
     PublishApproved(ReviewRequest),
-    /// Goes back to an earlier version: at once, or by a publish request.
+    /// Rolls a key back to an earlier version, instantly or through a publish request.
     RollBackEntry(RollBackEntry),
-    /// Creates or updates a config namespace in the name of an authenticated caller.
+    /// Creates or updates a config namespace for a caller authenticated over HTTP.
     PutNamespace(PutNamespace),
     /// Deletes an empty config namespace.
     DeleteNamespace(DeleteNamespace),
-    /// Says something about a key beside its value.
+    /// Updates a key's metadata.
     DescribeEntry(DescribeEntry),
     /// Stores a revision of a schema.
     PutSchema(PutSchema),
-    /// Changes what can authenticate a person.
+    /// Changes the identity settings.
     SetIdentity(SetIdentity),
-    /// Changes what governs the cluster as a whole, from its `ConfmanCluster` object.
+    /// Changes the cluster-wide governance from the `ConfmanCluster` object.
     GovernCluster(GovernCluster),
-    /// Adds a stamp key by the agreement of two admins of `/`.
+    /// Adds a stamp key with the approval of two root admins.
     AddStampKey(AddStampKey),
-    /// Issues an API key.
     IssueApiKey(IssueApiKey),
-    /// Ends an API key.
     RevokeApiKey(RevokeApiKey),
-    /// Records one try to deliver a webhook; bookkeeping.
+    /// Records one webhook delivery attempt. Not audited.
     RecordDelivery(RecordDelivery),
-    /// Notes that a live value is older than its schema allows.
+    /// Records that a live value is due for rotation under its schema.
     NoteRotation(NoteRotation),
-    /// Makes a new cluster of what another one has left; never offered to a running one.
+    /// Turns the state of a lost cluster into a new cluster. Never proposed to a running cluster.
     RecoverCluster(RecoverCluster),
-    /// Has the replicas compare what they have come to; bookkeeping.
+    /// Makes the replicas check for divergence. Not audited.
     CompareReplicas(CompareReplicas),
-    /// Lets what is new in a cluster version be written; bookkeeping.
+    /// Enables the commands and formats of a newer cluster version. Not audited.
     RaiseClusterVersion(RaiseClusterVersion),
-    /// Publishes an approved request whose schedule or freeze has ended, or ends it if it no longer fits.
+    /// Publishes an approved request whose schedule or freeze has expired, or supersedes it if it is no longer valid.
     PublishHeld(PublishHeld),
     /// Undoes a published request within its undo window.
     UndoRequest(ReviewRequest),
-    /// The same for the operator, after a failed rollout.
+    /// Undoes a published request for the operator, after a failed rollout.
     UndoRollout(UndoRollout),
-    /// What the next version writes instead of [`Self::PutEntry`]: there to see that programs of two versions live together.
+    /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
 }
 
 impl Command {
-    /// The cluster version that this command needs, with the fields that it uses: an older member cannot apply it, so it is
-    /// refused until the cluster has that version.
+    /// The cluster version that this command and its fields need. Older members could not apply it, so it is rejected
+    /// until the cluster has that version.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few commands have newer fields")]
     pub fn needed_version(&self) -> u16 {
         let fields_version = match self {
@@ -183,8 +179,8 @@ impl Command {
         }
     }
 
-    /// True if an accepted one is a transition of a governed thing and so leaves an audit event. Deliveries, comparisons and
-    /// cluster versions are bookkeeping.
+    /// Returns whether the command leaves an audit event when accepted. Webhook deliveries, divergence checks and
+    /// version changes do not.
     pub const fn is_audited(&self) -> bool {
         match self {
             Self::InitialiseCluster(_)
@@ -223,7 +219,7 @@ impl Command {
         }
     }
 
-    /// The authenticated caller who gives it; none of one that carries stamps, or that no person gives.
+    /// The authenticated caller, or `None` for a stamped command or one that the system issues.
     pub const fn caller_mut(&mut self) -> Option<&mut Actor> {
         match self {
             Self::PutEntry(command) => Some(&mut command.actor),
@@ -271,7 +267,8 @@ impl Command {
     }
 }
 
-/// Creates or updates a config namespace; the stamped person must hold the right, the courier needs none.
+/// Creates or updates a config namespace from its object. The stamped user must be an admin; the operator needs no
+/// role.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeclareNamespace {
@@ -279,46 +276,41 @@ pub struct DeclareNamespace {
     pub claim: Claim,
     /// Immutable path of the config namespace.
     pub path: NamespacePath,
-    /// The wanted settings, governance fields and descriptive ones.
+    /// The desired settings, both governance and descriptive fields.
     pub settings: NamespaceSettings,
-    /// Who asked for the governance fields in `settings`.
+    /// The stamp of the user who set the governance fields in `settings`.
     pub governance: Signed<GovernanceStatement>,
 }
 
-/// Frees the claim `claim` on `path`.
+/// Releases the `claim` on `path`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReleaseNamespace {
-    /// The path to free.
     pub path: NamespacePath,
-    /// The claim that is gone; another one is refused.
+    /// The claim of the deleted object. The command is rejected if another object claims the path.
     pub claim: Claim,
 }
 
-/// Creates or updates a config namespace in the name of an authenticated caller. What loosens it becomes a request.
+/// Creates or updates a config namespace for a caller authenticated over HTTP. A loosening opens a governance request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutNamespace {
-    /// Who.
     pub actor: Actor,
-    /// Its path.
     pub path: NamespacePath,
-    /// All of its settings.
+    /// The complete new settings.
     pub settings: NamespaceSettings,
-    /// Revision that the caller saw, 0 for "there is none"; none: whatever is there.
+    /// The revision that the caller expects, 0 if the namespace must not exist. `None` skips the check.
     #[serde(default)]
     pub expected_revision: Option<u64>,
 }
 
-/// Deletes a config namespace without live keys, namespaces below it, or open requests.
+/// Deletes a config namespace that has no live keys, drafts, descendants or open requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeleteNamespace {
-    /// Who.
     pub actor: Actor,
-    /// Its path.
     pub path: NamespacePath,
-    /// Revision that the caller saw; none: whatever is there.
+    /// The revision that the caller expects. `None` skips the check.
     #[serde(default)]
     pub expected_revision: Option<u64>,
 }
@@ -327,13 +319,13 @@ pub struct DeleteNamespace {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutSchema {
-    /// Who: an admin of the namespace at `path`, or of its nearest ancestor.
+    /// Must be an admin of the namespace at `path`, or of its nearest ancestor.
     pub actor: Actor,
-    /// Path behind `/schemas`.
+    /// The path after `/schemas`.
     pub path: NamespacePath,
     /// Canonical JSON text; the proposer has compiled it.
     pub text: String,
-    /// Last revision that the caller saw, 0 for none; none: whatever is there.
+    /// The latest revision that the caller expects, 0 if there must be none. `None` skips the check.
     #[serde(default)]
     pub expected_revision: Option<u64>,
 }
@@ -342,32 +334,29 @@ pub struct PutSchema {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IssueApiKey {
-    /// Who: an admin of the key's scope, or of `/`.
+    /// Must be an admin of the key's scope, or of `/`.
     pub actor: Actor,
-    /// The key: creator and time are set by apply.
+    /// Apply overwrites the creator and the creation time.
     pub key: ApiKeyRecord,
 }
 
-/// Ends an API key at once.
+/// Revokes an API key immediately.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RevokeApiKey {
-    /// Who: an admin of the key's scope, or of `/`.
+    /// Must be an admin of the key's scope, or of `/`.
     pub actor: Actor,
-    /// Its name.
     pub name: String,
 }
 
-/// Records one try to deliver a webhook.
+/// Records one webhook delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RecordDelivery {
-    /// Id of the delivery.
     pub delivery_id: String,
-    /// Attempts before this one, so that a repeat counts once.
+    /// The number of earlier attempts, so that a duplicate command counts only once.
     pub attempt: u32,
-    /// What came of it.
     pub result: DeliveryResult,
-    /// Randomness for the next try, 0 to 1000.
+    /// Random jitter for the retry delay, 0 to 1000.
     pub jitter_permille: u16,
 }

@@ -1,4 +1,5 @@
-//! The workflow item for a change of one or more keys, or of governance.
+//! Publish requests: proposed changes to keys or to governance, with their review history and the digests that
+//! approvals bind to.
 
 use std::collections::BTreeSet;
 
@@ -21,40 +22,40 @@ pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
 pub use inheritance::Inheritance;
 pub use terms::{Terms, UndoRecord};
 
-/// What a requester asked for: the canonical spec of a `PublishRequest` object without `requestedBy`.
+/// The requested changes: the canonical spec of a `PublishRequest` object without `requestedBy`.
 ///
-/// The requester's stamp binds [`crate::publish_request::spec_digest`] of this.
+/// The requester's stamp binds its [`crate::publish_request::spec_digest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequestSpec {
-    /// Name of the `ConfigNamespace` object in the same Kubernetes namespace; without an object, the path.
+    /// Name of the `ConfigNamespace` object in the same Kubernetes namespace, or the path for a request over HTTP.
     pub namespace_ref: String,
-    /// The key to change.
+    /// The key to change; for a change set, the first one.
     pub key: ConfigKey,
-    /// What to do with it.
     pub operation: Operation,
     /// The new value; required for `Put`.
     #[serde(default)]
     pub value: Option<ConfigValue>,
-    /// Live version the change was made against, 0 for "no such key"; none: whatever is live at submission.
+    /// The live version that the change is based on, 0 if the key must not exist. `None` accepts whichever is live at
+    /// submission.
     #[serde(default)]
     pub expected_version: Option<u64>,
-    /// Why, at most 2 KiB.
+    /// The requester's justification, at most 2 KiB.
     #[serde(default)]
     pub reason: Option<String>,
-    /// Kubernetes user names that this was made on behalf of, at most 16; they may not approve it.
+    /// The Kubernetes users on whose behalf the request was made, at most 16. They may not approve it.
     #[serde(default)]
     pub on_behalf_of: BTreeSet<String>,
-    /// The version to go back to; required for `Rollback`.
+    /// The version to restore; required for `Rollback`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// Digest of the draft whose value is asked for, instead of `value`.
+    /// Digest of the draft to publish instead of `value`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub draft: Option<Digest>,
-    /// The changes after the first, of a change set; see [`Self::changes`].
+    /// For a change set, the changes after the first; see [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more: Vec<KeyChange>,
-    /// The terms, as asked for.
+    /// The terms as requested, before defaults are applied.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
     /// The content revision that the namespace must still have at submission and at publication. A restore sets it, since it is
@@ -64,11 +65,10 @@ pub struct RequestSpec {
 }
 
 impl RequestSpec {
-    /// Largest value in canonical form, in bytes: the object and its copy in an annotation must fit etcd's limit.
+    /// Maximum canonical size of a value: the object and its copy in an annotation must fit within etcd's limit.
     pub const MAX_VALUE_BYTES: usize = 128 * 1024;
-    /// Longest reason in bytes.
     pub const MAX_REASON_BYTES: usize = 2048;
-    /// Most people that a request is made on behalf of.
+    /// Maximum users in `on_behalf_of`.
     pub const MAX_ON_BEHALF_OF: usize = 16;
 }
 
@@ -85,7 +85,7 @@ pub enum Operation {
     Govern,
 }
 
-/// Where a request stands.
+/// The life cycle state of a publish request.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
 )]
@@ -94,22 +94,21 @@ pub enum RequestState {
     PendingReview,
     /// Enough approvals; waits for a publisher, for its `publishAt` or for the end of a freeze.
     Approved,
-    /// The value is live (or was, since).
+    /// Published, although later changes may have replaced the values.
     Published,
-    /// Someone said no.
+    /// Rejected by a reviewer.
     Rejected,
-    /// Ended without a decision.
+    /// Closed without a decision.
     Withdrawn,
-    /// Approved, but the live version had moved; or this very spec of this very object was published before, as
-    /// [`PublishRequest::published_version`] then says. Nothing was published.
+    /// Closed without publishing, because the base version changed or this object's spec had been published before. In
+    /// the second case, [`PublishRequest::published_version`] has the earlier version.
     Superseded,
 }
 
 impl RequestState {
-    /// Every state.
     pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// True once nothing more can happen.
+    /// Returns whether the request is closed.
     pub const fn is_final(self) -> bool {
         match self {
             Self::PendingReview | Self::Approved => false,
@@ -121,43 +120,41 @@ impl RequestState {
 /// What a reviewer decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
 pub enum Decision {
-    /// Publish it.
     Approve,
-    /// Do not; final.
+    /// Closes the request permanently.
     Reject,
-    /// The requester takes it back.
+    /// The requester withdraws the request.
     Withdraw,
-    /// Publish what is approved.
+    /// Publishes an approved request manually.
     Publish,
-    /// Undo what is published, within its undo window.
+    /// Undoes a published request within its undo window.
     Undo,
 }
 
-/// One recorded transition of a request, with its place in the log.
+/// One event in a request's history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Step {
-    /// What happened.
     pub kind: StepKind,
-    /// In whose name, as the login was known then.
+    /// The principal that the login resolved to at the time.
     pub actor: Principal,
-    /// As the reviewer logged in, where that was another name. Who is behind it may be known otherwise later.
+    /// The login, if it differs from `actor`. Kept because aliases may change later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Principal>,
-    /// Groups of the reviewer that gave the right to review; so the right can be looked at again when it is decided.
+    /// The reviewer's groups that granted the right to review, kept so that the right can be checked again at
+    /// publication.
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
     /// Proposal time.
     pub at: Timestamp,
-    /// Log position.
     pub position: LogPosition,
-    /// What the person wrote, at most 2 KiB.
+    /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
 }
 
 impl Step {
-    /// Every name that it was taken under.
+    /// The actor and, if different, the login.
     pub fn names(&self) -> impl Iterator<Item = &Principal> {
         [&self.actor].into_iter().chain(&self.login)
     }
@@ -166,11 +163,8 @@ impl Step {
 /// Kind of a [`Step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum StepKind {
-    /// Opened.
     Submitted,
-    /// One approval counted.
     Approved,
-    /// Rejected.
     Rejected,
     /// Withdrawn by the requester, or because its object was deleted.
     Withdrawn,
@@ -184,15 +178,13 @@ pub enum StepKind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequestObject {
-    /// Its Kubernetes namespace.
     pub kubernetes_namespace: String,
-    /// Its name.
     pub name: String,
     /// Kubernetes user name of the requester, as stamped.
     pub requested_by_username: String,
 }
 
-/// What a request is about.
+/// What a request changes: keys or governance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::large_enum_variant, reason = "most requests are for keys")]
@@ -203,77 +195,79 @@ pub enum Subject {
     Governance(Box<GovernanceChange>),
 }
 
-/// A publish request as replicated.
+/// The replicated record of a publish request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PublishRequest {
-    /// UID of its object; without one, `pr-` and the log index of its submission.
+    /// The UID of the request's object, or `pr-` and the log index of its submission if it has none.
     pub id: RequestId,
-    /// Its object; none for one made over HTTP, or by a change of governance.
+    /// `None` for a request over HTTP and for a governance request.
     pub object: Option<RequestObject>,
     /// Config namespace of the change.
     pub namespace: NamespacePath,
-    /// What was asked for.
     pub subject: Subject,
-    /// The value that a draft or an earlier version had at submission, where the spec itself has none.
+    /// The value of the draft or earlier version at submission, if the spec itself has none.
     pub value: Option<ConfigValue>,
-    /// Digest of what was asked for; a repeat with another is refused.
+    /// Digest of the requested change. A resubmission with the same ID and another digest is rejected.
     pub spec_digest: Digest,
     /// What reviewers approve: see [`crate::publish_request::content_digest`].
     pub digest: Digest,
-    /// Last version at submission, a deletion counted, 0 before the first; of governance: revision of the namespace.
+    /// The key's last version at submission, counting deletions; 0 before the first. For a governance request, the
+    /// namespace's revision.
     pub base_version: u64,
-    /// The requester.
     pub requested_by: Principal,
-    /// Everyone who had a hand in it, the requester among them: none of them may approve.
+    /// The requester and all authors of the change. None of them may approve.
     pub contributors: BTreeSet<Principal>,
-    /// Approvals needed by the policy at submission (one more when the requester is no named human).
+    /// Approvals required by the policy at submission, plus one if the requester is not a person.
     pub required_approvals: u8,
-    /// Where it stands.
     pub state: RequestState,
-    /// Every transition, oldest first; the approvals among them are the ones counted.
+    /// The history, oldest first. Approvals are counted from these steps.
     pub steps: Vec<Step>,
-    /// The version it made, or found live; for a superseded one: the version that the same spec made before.
+    /// The version that the request created or found live. If superseded, the version that the same spec created
+    /// earlier.
     #[serde(default)]
     pub published_version: Option<u64>,
-    /// The rejected request that this one tries again.
+    /// The closed request that this one replaces.
     #[serde(default)]
     pub resubmits: Option<RequestId>,
-    /// True if the schema calls the key sensitive or encrypted: its value is not shown in diffs.
+    /// True if the schema marks the key as sensitive or encrypted. Diffs then hide the value.
     #[serde(default)]
     pub is_sensitive: bool,
-    /// True if the policy at submission let somebody publish what is approved; that stays so.
+    /// True if publishing was manual at submission. That applies even if the policy changes later.
     #[serde(default)]
     pub waits_for_publisher: bool,
-    /// Of a change set, one per key, in place of `value`, `base_version` and `published_version`; see [`Self::changes`].
+    /// For a change set, one state per key, replacing `value`, `base_version` and `published_version`; see
+    /// [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_states: Vec<KeyState>,
     /// The terms that reviewers approve: those of the spec, with the namespace's default undo window.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
-    /// True if only a [`crate::hold::Hold`] kept its last approval from publishing it: the leader publishes it afterwards.
+    /// True if only a [`crate::hold::Hold`] kept the last approval from publishing. The leader publishes when it
+    /// expires.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_held: bool,
-    /// Set once it is undone; its state stays `Published`.
+    /// Set once the request is undone; its state stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Box<UndoRecord>>,
-    /// What it depends on in other namespaces; none before cluster version 3, and if it cannot alter a view.
+    /// The request's dependencies on other namespaces. `None` before cluster version 3, or if it cannot alter a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inheritance: Option<Box<Inheritance>>,
 }
 
 impl PublishRequest {
-    /// Every approval that was given, in order.
+    /// Every recorded approval, in order, whether or not it still counts.
     pub fn approvals(&self) -> impl Iterator<Item = &Step> {
         self.steps.iter().filter(|step| step.kind == StepKind::Approved)
     }
 
-    /// Who gave them.
+    /// The actors of `approvals`.
     pub fn approvers(&self) -> impl Iterator<Item = &Principal> {
         self.approvals().map(|step| &step.actor)
     }
 
-    /// What a stamped review of it names: the UID of the object that asked, and who did; none where no object asked.
+    /// The object UID and requester that a review stamp must name, or `None` if the request did not come from an
+    /// object.
     pub fn review_stamp_binding(&self) -> Option<(&str, String)> {
         if let Some(object) = &self.object {
             return Some((self.id.as_str(), object.requested_by_username.clone()));
@@ -293,7 +287,7 @@ impl PublishRequest {
         }
     }
 
-    /// The key that it changes, if it changes exactly one.
+    /// The changed key, if the request changes exactly one.
     pub fn key(&self) -> Option<&ConfigKey> {
         match &self.subject {
             Subject::Key(spec) => (!spec.is_set()).then_some(&spec.key),
@@ -307,7 +301,7 @@ impl PublishRequest {
         }
     }
 
-    /// What it does; `Put` for a change set with different operations.
+    /// The request's operation; `Put` for a change set with mixed operations.
     pub fn operation(&self) -> Operation {
         match &self.subject {
             Subject::Key(spec) if spec.more.iter().any(|change| change.operation != spec.operation) => Operation::Put,
@@ -316,7 +310,7 @@ impl PublishRequest {
         }
     }
 
-    /// What was asked for, of a request for a key.
+    /// The spec, or `None` for a governance request.
     pub fn spec(&self) -> Option<&RequestSpec> {
         match &self.subject {
             Subject::Key(spec) => Some(spec),
@@ -324,17 +318,17 @@ impl PublishRequest {
         }
     }
 
-    /// The value that goes live; none for a deletion, a change set or a governance change.
+    /// The value to publish; `None` for a deletion, a change set or a governance request.
     pub fn new_value(&self) -> Option<&ConfigValue> {
         self.changes().next().filter(|_| !self.is_set())?.value
     }
 
-    /// Whether one of its values is shown to nobody: the schema calls it secret, or it is protected like one.
+    /// Returns whether any value must be masked, because the schema marks it as secret or it is stored as one.
     pub fn is_hidden(&self) -> bool {
         self.changes().any(|change| change.is_hidden())
     }
 
-    /// Why it was asked for.
+    /// The requester's reason, or for a governance request the summary of its loosenings.
     pub fn reason(&self) -> Option<&str> {
         match &self.subject {
             Subject::Key(spec) => spec.reason.as_deref(),
@@ -352,34 +346,28 @@ pub fn spec_digest(spec: &RequestSpec) -> Digest {
     Digest::of_canonical(spec)
 }
 
-/// What an approval binds to. Two requests with equal digests would have the same effect.
+/// The content that an approval of one key binds to. Two requests with equal digests have the same effect.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Content<'a> {
-    /// The cluster.
     pub cluster_id: &'a ClusterId,
-    /// Namespace of the key.
     pub namespace: &'a NamespacePath,
-    /// The key.
     pub key: &'a ConfigKey,
-    /// What is done to it.
     pub operation: Operation,
     /// Digest of the new value.
     pub value_digest: Option<Digest>,
-    /// Live version at submission, 0 for none.
+    /// The key's last version at submission, counting deletions; 0 before the first.
     pub base_version: u64,
-    /// The version that a rollback goes back to.
+    /// The version that a rollback restores.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
 }
 
-/// What an approval of a change of governance binds to.
+/// The content that an approval of a governance change binds to.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GovernanceContent<'a> {
-    /// The cluster.
     pub cluster_id: &'a ClusterId,
-    /// The namespace.
     pub namespace: &'a NamespacePath,
     /// Always [`Operation::Govern`].
     pub operation: Operation,
@@ -387,12 +375,12 @@ pub struct GovernanceContent<'a> {
     pub change_digest: Digest,
     /// Revision of the namespace at submission.
     pub base_revision: u64,
-    /// Digest of what is changed as it was at submission, where no revision tells: description of a key, identity.
+    /// Digest of the state at submission, for state without a revision: key metadata, identity or cluster governance.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base_digest: Option<Digest>,
 }
 
-/// Digest of `content`.
+/// The digest that an approval of `content` binds to.
 pub fn content_digest(content: &Content<'_>) -> Digest {
     Digest::of_canonical(content)
 }

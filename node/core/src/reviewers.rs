@@ -1,6 +1,6 @@
-//! Who may agree to a request, whose agreement counts, and how much of it is needed: by the policy and the roles of now.
+//! Who may approve a request, whose approvals count, and how many are needed, under the current policy and roles.
 //!
-//! A lineage is the namespace of the request and its existing ancestors, nearest first, ending with `/`.
+//! A lineage is the request's namespace and its existing ancestors, nearest first, ending with `/`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,27 +11,28 @@ use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{Operation, PublishRequest, RequestState, Step, Subject};
 
-/// What the approvals of a request come to.
+/// The approvals of a request that currently count, and how many it needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Approvals {
-    /// Whose approvals count, in order, each person once.
+    /// The people whose approvals count, in order and without duplicates.
     pub approvers: Vec<Principal>,
-    /// The same people under every name that they are known by now.
+    /// The same people under all their current names.
     pub persons: BTreeSet<Principal>,
-    /// How many are needed.
+    /// The number of approvals needed.
     pub required: u8,
-    /// True if those who must have a say all have; only governance, and a final value over a descendant's, asks for admins.
+    /// True if all required admins have approved. Only governance changes, and final values that override a
+    /// descendant's, require any.
     pub has_all_sides: bool,
 }
 
 impl Approvals {
-    /// True if nobody else has to agree.
+    /// Returns whether the request needs no further approval.
     pub fn are_enough(&self) -> bool {
         self.has_all_sides && self.approvers.len() >= usize::from(self.required)
     }
 }
 
-/// The right that a review of `request` needs.
+/// The action that a reviewer of `request` must be authorized for.
 pub fn review_action(request: &PublishRequest) -> Action {
     match request.operation() {
         Operation::Put | Operation::Delete | Operation::Rollback => Action::Review,
@@ -40,7 +41,7 @@ pub fn review_action(request: &PublishRequest) -> Action {
     }
 }
 
-/// What the policy in force asks for; one more when no named human asked, so that a robot never stands in for one.
+/// The approvals that the current policy requires, plus one if a machine submitted, so that it never replaces a person.
 pub fn required_approvals(lineage: &[Arc<ConfigNamespace>], identity: &Identity, requested_by: &Principal) -> u8 {
     required_approval_count(lineage, identity.is_human(requested_by))
 }
@@ -49,20 +50,22 @@ pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human
     effective_workflow(iter_lineage(lineage)).min_approvers + u8::from(!is_human)
 }
 
-/// True if a person took `step`, by the rules in force now.
+/// Returns whether the actor of `step` counts as a person under the current identity settings.
 pub(crate) fn is_by_person(identity: &Identity, step: &Step) -> bool {
     let login = step.login.as_ref().unwrap_or(&step.actor);
-    // The person of then was reached through an alias or a session, so their name alone may be ambiguous.
+    // The recorded actor may have come from an alias or a session, so its name alone may be ambiguous.
     identity.check_person(login, &step.groups).is_ok() && identity.may_be_human(&step.actor)
 }
 
-/// True unless a person submitted `request`, by the rules in force now.
+/// Returns whether the requester does not count as a person under the current identity settings.
 pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Identity) -> bool {
     !request.steps.first().is_some_and(|first| is_by_person(identity, first))
 }
 
-/// Counts the approvals of `request`. The policy at submission and the one now must both be met: the stricter is asked
-/// for. Of governance: an admin of the namespace and one of its parent, who may be one person; of `/`, another admin.
+/// Counts the approvals of `request`, under the stricter of the policy at submission and the current one.
+///
+/// A governance change needs an admin of the namespace and one of its parent, who may be the same person. On `/` it
+/// needs a second root admin.
 pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
     let counted = |has_right: &dyn Fn(&Actor) -> bool| valid_approvers(request, identity, has_right);
     let (approvers, persons) = counted(&|actor| may_review(request, lineage, actor));
@@ -106,8 +109,8 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
     }
 }
 
-/// Every role subject that may review `request`: people, and groups, since nobody here knows who is in one. Machines and
-/// those who had a hand in the change are left out.
+/// Every role subject that may review `request`: people, and groups, since their members are not known here. Machines
+/// and contributors are left out.
 pub fn eligible_subjects(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -130,7 +133,7 @@ pub fn eligible_subjects(
         .collect()
 }
 
-/// True if `request` waits for something that `login` can do: approve it, or publish what others have approved.
+/// Returns whether `request` is waiting for `login` to approve it, or to publish it once approved.
 pub fn waits_for(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -151,8 +154,10 @@ pub fn waits_for(
     }
 }
 
-/// True if an approval of `person` counts and saying it again changes nothing. It does where enough count without having decided, as
-/// after a role that was lost and given back: nobody else has to say anything then.
+/// Returns whether an approval by `person` already counts, so that repeating it is a no-op.
+///
+/// Returns false for a pending request that has enough approvals, as after a role was revoked and restored. Repeating
+/// an approval then completes the request.
 pub(crate) fn has_approved(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -164,7 +169,7 @@ pub(crate) fn has_approved(
     approvals.persons.contains(person) && !is_undecided
 }
 
-/// The right to review: of governance, the admins of the namespace above have it too.
+/// Returns whether `actor` has the role to review `request`. The parent's admins may also review a governance change.
 pub(crate) fn may_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
     let own = is_authorized(iter_lineage(lineage), actor, review_action(request));
     match &request.subject {
@@ -181,13 +186,13 @@ fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
     request.contributors.iter()
 }
 
-/// The same people under the names of now.
+/// The contributors, resolved under the current aliases.
 fn resolved_contributors(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
     contributors(request).map(|login| identity.canonical(login)).collect()
 }
 
-/// The name under which `login` had a hand in `request`, if so. The login counts as well as the person, so that an alias
-/// that was taken away since opens no door.
+/// The name under which `login` contributed to `request`, if it did. Both the login and its person are compared, so
+/// that removing an alias does not allow self-approval.
 pub(crate) fn contributed_as(request: &PublishRequest, identity: &Identity, login: &Principal) -> Option<Principal> {
     let persons = resolved_contributors(request, identity);
     let names = [identity.canonical(login), login.clone()];
@@ -196,7 +201,8 @@ pub(crate) fn contributed_as(request: &PublishRequest, identity: &Identity, logi
         .find(|name| persons.contains(name) || contributors(request).any(|other| other == name))
 }
 
-/// Refuses a login of which it cannot be told that it is none of those who had a say: the one that nothing is known of.
+/// Checks that `login` can be told apart from all contributors and approvers. The error is the principal that needs an
+/// alias.
 pub(crate) fn check_distinguishable(
     request: &PublishRequest,
     identity: &Identity,
@@ -208,15 +214,16 @@ pub(crate) fn check_distinguishable(
     identity.check_comparable(&everyone)
 }
 
-/// Who took a step, by what is known now of the login and of the person that it was known for then: one, or else two of
-/// whom neither is to be taken for another.
+/// Resolves the step's recorded actor and login under the current aliases. If they now differ, both count as its
+/// author.
 pub(crate) fn step_persons(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
     step.names().map(|name| identity.canonical(name)).collect()
 }
 
-/// Whose approvals count by what holds now, in order: one who has lost the right since, who turned out to be someone who
-/// had a hand in the change, or the same person again, has no say. Where a login is known for another person now than
-/// then, all of that must hold for both. Also gives every name of them.
+/// Returns the approvers who currently count, in order, and all their names.
+///
+/// An approval does not count if its author has lost the role, now resolves to a contributor, or has already approved.
+/// If a login now resolves to another person than it did then, both must pass these checks.
 fn valid_approvers(
     request: &PublishRequest,
     identity: &Identity,
@@ -244,8 +251,7 @@ fn valid_approvers(
     (approvers, seen)
 }
 
-/// An approval counts only while it is known that the person is none of those who had a hand in the change, and none of the `others`
-/// who approved it.
+/// Returns whether `person` can be told apart from the contributors and from the `others` who approved.
 fn is_distinguishable(
     request: &PublishRequest,
     identity: &Identity,
@@ -264,7 +270,7 @@ fn approval_actor(approval: &Step, person: &Principal) -> Actor {
     }
 }
 
-/// The namespaces above the first; none for `/`.
+/// The lineage of the parent; `None` for `/`.
 fn parent_lineage(lineage: &[Arc<ConfigNamespace>]) -> Option<&[Arc<ConfigNamespace>]> {
     lineage.get(1..).filter(|above| !above.is_empty())
 }

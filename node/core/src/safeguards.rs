@@ -11,15 +11,15 @@ use serde_json::Number;
 use crate::ids::Period;
 use crate::loosening::Loosening;
 
-/// The cluster version from which the nodes record and govern them.
+/// The cluster version from which the nodes record and govern safeguards.
 pub const GOVERNED_SAFEGUARDS: u16 = 3;
 /// The label that holds the [`Safeguards`].
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
-/// The size limit of that label.
+/// Maximum size of the safeguards label.
 pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
 /// The shortest default soak. Slow liveness probes lengthen it.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
-/// What the default soak is taken to be at most. The nodes do not know the probes.
+/// The assumed upper bound of the default soak, since the nodes do not know the probes.
 const MAX_DEFAULT_SOAK: Period = Period::from_secs(600);
 /// How long a pod may stay unready by default.
 pub const DEFAULT_DEADLINE: Period = Period::from_secs(600);
@@ -30,10 +30,10 @@ pub const DEFAULT_BAKE: Period = Period::from_secs(600);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Safeguards {
-    /// By the `configMapName` of the projection.
+    /// Keyed by the projection's `configMapName`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub rollouts: BTreeMap<String, RolloutRules>,
-    /// What is watched after a publish, without a restart.
+    /// The health watch that follows a publish and restarts nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watch: Option<WatchRules>,
 }
@@ -42,7 +42,7 @@ pub struct Safeguards {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RolloutRules {
-    /// In order.
+    /// In rollout order.
     pub stages: Vec<StageRules>,
     /// Default: [`DEFAULT_BAKE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -60,18 +60,16 @@ pub struct StageRules {
     /// Default: at least [`DEFAULT_SOAK`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soak: Option<Period>,
-    /// What must stay healthy.
     pub health: HealthRules,
 }
 
-/// The watch of HTTP readers.
+/// The health watch for workloads that read over HTTP.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WatchRules {
     /// Default: [`DEFAULT_BAKE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bake: Option<Period>,
-    /// What must stay healthy.
     pub health: HealthRules,
 }
 
@@ -81,7 +79,7 @@ pub struct WatchRules {
 pub struct HealthRules {
     /// Such as `Deployment shop`.
     pub workloads: BTreeSet<String>,
-    /// By name.
+    /// Keyed by check name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub checks: BTreeMap<String, CheckRule>,
     /// Default: [`DEFAULT_DEADLINE`].
@@ -92,9 +90,7 @@ pub struct HealthRules {
 /// A `PromQL` query and its threshold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckRule {
-    /// The query.
     pub query: String,
-    /// The values that pass.
     pub threshold: Threshold,
 }
 
@@ -118,7 +114,6 @@ impl std::fmt::Display for Threshold {
 }
 
 impl Threshold {
-    /// Whether `value` is beyond it.
     pub fn is_breached_by(&self, value: f64) -> bool {
         match self {
             Self::Max(max) => max.as_f64().is_some_and(|max| value > max),
@@ -153,8 +148,8 @@ impl Safeguards {
         self.watch.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
     }
 
-    /// Whether `next` may take the place of these without an admin's new stamp: it is the same, or records the stages of an
-    /// object from before cluster version 3.
+    /// Returns whether `next` may replace these safeguards without a new stamp from an admin: it is equal, or only
+    /// records the stages of an object from before cluster version 3.
     pub fn admits_unstamped(&self, next: &Self) -> bool {
         self == next || (self.is_empty() && !next.is_bound_by_stamp())
     }
@@ -170,7 +165,7 @@ impl Safeguards {
         rollouts.chain(watch).max().unwrap_or(Period::ZERO)
     }
 
-    /// Every way in which `next` would catch less than these.
+    /// Lists the ways in which `next` is weaker than these safeguards.
     pub(crate) fn weakened_by(&self, next: &Self) -> Vec<Loosening> {
         let mut found = Vec::new();
         for (name, before) in &self.rollouts {

@@ -1,4 +1,4 @@
-//! What a schema says of keys and finds in values: pure data. The engine that evaluates schemas is in the node.
+//! Schema limits, violations and per-key rules, as plain data. The engine that evaluates schemas is in `node/schema`.
 
 use std::collections::BTreeMap;
 
@@ -6,25 +6,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::value::{ConfigValue, ValueType};
 
-/// Most violations that one answer lists; one more, with keyword [`TOO_MANY`], says that there are others.
+/// Maximum violations in one response. An extra one with the keyword [`TOO_MANY`] indicates that there are more.
 pub const MAX_VIOLATIONS: usize = 50;
-/// Largest schema as text at cluster version 1, in bytes.
+/// Maximum size of a schema's text at cluster version 1.
 pub const MAX_SCHEMA_BYTES: usize = 256 * 1024;
-/// Largest schema as text from cluster version 2 on, in bytes; also of all stored schemas that one refers to.
+/// Maximum size of a schema's text from cluster version 2 on, and of all stored schemas that it refers to together.
 pub const MAX_SCHEMA_BYTES_V2: usize = 1024 * 1024;
-/// Most stored schemas that one schema refers to, directly or through others.
+/// Maximum stored schemas that one schema may refer to, directly or indirectly.
 pub const MAX_REFERENCED_SCHEMAS: usize = 32;
 /// Deepest nesting of JSON in a schema.
 pub const MAX_SCHEMA_DEPTH: usize = 32;
-/// Most subschemas of a schema at cluster version 1, the root included.
+/// Maximum subschemas of a schema at cluster version 1, including the root.
 pub const MAX_SUBSCHEMAS: usize = 2_000;
-/// Most regular expressions (`pattern`, `patternProperties`) of a schema at cluster version 1.
+/// Maximum regular expressions (`pattern`, `patternProperties`) in a schema at cluster version 1.
 pub const MAX_PATTERNS: usize = 200;
 /// Longest regular expression at cluster version 1, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1_024;
 /// Largest compiled regular expression in bytes; repetitions like `(\pL{100}){100}` exceed it.
 pub const MAX_COMPILED_PATTERN_BYTES: usize = 256 * 1024;
-/// Most values of one `x-confman-allowed-values`.
+/// Maximum values in one `x-confman-allowed-values`.
 pub const MAX_ALLOWED_VALUES: usize = 500;
 /// Longest description of an allowed value and longest advice of `x-confman-deprecated`, in bytes.
 pub const MAX_DESCRIPTION_BYTES: usize = 1_024;
@@ -35,7 +35,7 @@ pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
 /// Keyword of the violation that stands for all those over [`MAX_VIOLATIONS`].
 pub const TOO_MANY: &str = "too-many-violations";
 
-/// Largest schema as text in a cluster at `version`, in bytes.
+/// Maximum size of a schema's text at the given cluster `version`.
 pub const fn max_schema_bytes(version: u16) -> usize {
     if version < 2 {
         MAX_SCHEMA_BYTES
@@ -44,43 +44,43 @@ pub const fn max_schema_bytes(version: u16) -> usize {
     }
 }
 
-/// One rule of a schema that a value breaks. Never holds the value itself.
+/// A schema rule that a value violates. Never contains the value itself.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Violation {
-    /// Where: a JSON pointer (RFC 6901) into the object of the namespace, so that its first token is the key. Empty
-    /// where the namespace as a whole is meant. Ends at the key where the value is encrypted or sensitive.
+    /// A JSON pointer (RFC 6901) into the namespace's values, so its first token is the key. Empty for the namespace as
+    /// a whole. Stops at the key if the value is encrypted or sensitive.
     pub pointer: String,
-    /// The keyword that is broken: `required`, `x-confman-immutable`, …
+    /// The violated keyword, such as `required` or `x-confman-immutable`.
     pub keyword: String,
-    /// What is wrong, for people.
+    /// A human-readable description.
     pub message: String,
-    /// What would be allowed and what it means, of `x-confman-allowed-values`; else empty.
+    /// For `x-confman-allowed-values`, the allowed values and their descriptions; otherwise empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub choices: BTreeMap<String, String>,
 }
 
-/// What a schema asks of one key beyond the shape of its value: the `x-confman-*` keywords at the key.
+/// The `x-confman-*` keywords that a schema sets on one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a keyword of its own")]
 pub struct KeyRules {
-    /// `x-confman-encrypted`: the value is a reference, or sealed before it enters the log.
+    /// `x-confman-encrypted`: the value is a reference, or is encrypted before it enters the log.
     pub encrypted: bool,
     /// `x-confman-sensitive`: masked in diffs, audit, webhooks and logs.
     pub sensitive: bool,
     /// `x-confman-secret-ref`: the value must be a reference.
     pub secret_ref: bool,
-    /// `x-confman-immutable`: set once.
+    /// `x-confman-immutable`: the value can be set only once.
     pub immutable: bool,
-    /// `x-confman-deprecated`: reads warn and new writes are refused with this advice.
+    /// `x-confman-deprecated`: reads warn and new writes are rejected, with this advice.
     pub deprecated: Option<String>,
-    /// `x-confman-rotation-days`: how old in days the live version may grow before it is reported.
+    /// `x-confman-rotation-days`: the age in days at which the live version is reported as due for rotation.
     pub rotation_days: Option<u32>,
 }
 
 impl KeyRules {
-    /// Both hold: every mark of either one, the shorter rotation, and both pieces of advice.
+    /// Combines two sets of rules: every flag of either, the shorter rotation period, and both deprecation notices.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -93,12 +93,12 @@ impl KeyRules {
         }
     }
 
-    /// True where the value must not be shown to those who may not read it: encrypted or sensitive.
+    /// Returns whether the value must be masked, because it is encrypted or sensitive.
     pub fn is_hidden(&self) -> bool {
         self.encrypted || self.sensitive
     }
 
-    /// True if `value` may be stored as it is under these rules.
+    /// Returns whether `value` already has the protection that these rules require for storage.
     pub fn is_protected(&self, value: &ConfigValue) -> bool {
         let is_reference = value.value_type() == ValueType::SecretRef;
         if self.encrypted {
@@ -109,7 +109,7 @@ impl KeyRules {
     }
 }
 
-/// The pieces of advice, each once, the longer list first where one holds the other.
+/// Joins two deprecation notices, or keeps only the longer one if it contains the other.
 fn merge_advice(first: Option<String>, second: Option<String>) -> Option<String> {
     match (first, second) {
         (Some(first), Some(second)) if first.contains(&second) => Some(first),

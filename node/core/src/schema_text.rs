@@ -30,7 +30,7 @@ fn without_bom(text: &str) -> &str {
 }
 
 impl SchemaReference {
-    /// What a `$ref` calls this revision: `confman:/shared/types?revision=3`.
+    /// The URI of this revision in a `$ref`, such as `confman:/shared/types?revision=3`.
     pub fn uri(&self) -> String {
         format!("confman:{}?revision={}", self.path, self.revision)
     }
@@ -47,11 +47,11 @@ impl SchemaReference {
     }
 }
 
-/// The stored schemas that `text` refers to, directly or through others. `read` returns none for one that is missing or that
-/// the caller may not see.
+/// Loads the stored schemas that `text` refers to, directly or indirectly. `read` returns `None` for a schema that is
+/// missing or hidden from the caller.
 ///
 /// # Errors
-/// The outer one is that of `read`; the inner one names a missing schema or an exceeded limit.
+/// The outer error comes from `read`. The inner one names a missing schema or an exceeded limit.
 pub fn load_referenced<E>(
     text: &str,
     mut read: impl FnMut(&SchemaReference) -> Result<Option<String>, E>,

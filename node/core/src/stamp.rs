@@ -1,7 +1,8 @@
-//! Stamps: what the admission service signs, and how every replica verifies it.
+//! Stamps: attestations, signed by admission, of which Kubernetes user submitted, reviewed or configured something.
+//! Every replica verifies them when it applies a command.
 //!
-//! A stamp is an Ed25519 signature (RFC 8032, strict verification) over the canonical JSON of a statement, prefixed by
-//! the statement's kind, so that a stamp of one kind never passes for another.
+//! A stamp is an Ed25519 signature (RFC 8032, strict verification) over the canonical JSON of a statement. The
+//! statement's kind is prepended, so that a stamp of one kind never passes for another.
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,7 @@ use crate::ids::{ClusterId, NamespacePath, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::Decision;
 
-// Path of version 0.1.
+// Keeps the path of release 0.1 working.
 #[doc(hidden)]
 pub use crate::base64_bytes;
 
@@ -32,10 +33,10 @@ pub struct StampedUser {
 }
 
 impl StampedUser {
-    /// Most groups that a stamp carries at cluster version 1.
+    /// Maximum groups in a stamp at cluster version 1.
     pub const MAX_GROUPS: usize = 64;
 
-    /// Most groups that a stamp carries at `cluster_version`. Entra ID sends up to 200.
+    /// Maximum groups in a stamp at `cluster_version`. Entra ID sends up to 200.
     pub const fn max_groups(cluster_version: u16) -> usize {
         if cluster_version > 1 { 200 } else { Self::MAX_GROUPS }
     }
@@ -50,9 +51,9 @@ impl StampedUser {
     }
 }
 
-/// Something that can be signed.
+/// The signable content of a stamp.
 pub trait Statement: Serialize + Sized {
-    /// Domain of the signature; stable.
+    /// The signature's domain separator. Must never change.
     const KIND: &'static str;
 
     /// The bytes that are signed: kind, newline, canonical JSON.
@@ -61,7 +62,8 @@ pub trait Statement: Serialize + Sized {
     }
 }
 
-/// Who created a `PublishRequest` object. On creation an object has no UID yet, so a nonce makes it single-use.
+/// Attests who created a `PublishRequest` object. The object has no UID yet at creation, so a nonce makes the stamp
+/// single-use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequesterStatement {
@@ -73,11 +75,10 @@ pub struct RequesterStatement {
     pub name: String,
     /// [`crate::publish_request::spec_digest`] of the spec.
     pub spec_digest: Digest,
-    /// Who.
     pub user: StampedUser,
     /// 32 hex digits, random.
     pub nonce: String,
-    /// When.
+    /// When the stamp was made.
     pub time: Timestamp,
 }
 
@@ -85,11 +86,10 @@ impl Statement for RequesterStatement {
     const KIND: &'static str = "confman.io/requester-stamp/v1";
 }
 
-/// Who decided what about a `PublishRequest` object.
+/// Attests a reviewer's decision on a publish request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReviewStatement {
-    /// The cluster.
     pub cluster_id: ClusterId,
     /// UID of the object: the request id.
     pub object_uid: String,
@@ -97,19 +97,16 @@ pub struct ReviewStatement {
     pub requester: String,
     /// Content digest under review.
     pub digest: Digest,
-    /// Who.
     pub user: StampedUser,
-    /// What.
     pub decision: Decision,
-    /// Why, at most 2 KiB.
+    /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
-    /// When.
+    /// When the stamp was made.
     pub time: Timestamp,
 }
 
 impl ReviewStatement {
-    /// Longest comment in bytes.
     pub const MAX_COMMENT_BYTES: usize = 2048;
 }
 
@@ -117,26 +114,24 @@ impl Statement for ReviewStatement {
     const KIND: &'static str = "confman.io/review-stamp/v1";
 }
 
-/// Who asked for the governance fields of a `ConfigNamespace` object.
+/// Attests who set the governance fields of a `ConfigNamespace` or `ConfmanCluster` object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GovernanceStatement {
-    /// The cluster.
     pub cluster_id: ClusterId,
     /// Kubernetes namespace of the object.
     pub kubernetes_namespace: String,
     /// Name of the object.
     pub name: String,
-    /// Path it declares.
+    /// The path that the object declares.
     pub path: NamespacePath,
     /// [`crate::namespace::governance_digest`] of the settings.
     pub governance_digest: Digest,
-    /// [`stamp_digest`] of the stamp it follows; none on creation. Prevents the replay of an older, laxer spec.
+    /// [`stamp_digest`] of the preceding stamp; `None` on creation. Prevents the replay of an older, laxer spec.
     #[serde(default)]
     pub previous: Option<Digest>,
-    /// Who.
     pub user: StampedUser,
-    /// When.
+    /// When the stamp was made.
     pub time: Timestamp,
 }
 
@@ -144,13 +139,11 @@ impl Statement for GovernanceStatement {
     const KIND: &'static str = "confman.io/governance-stamp/v1";
 }
 
-/// A new stamp key, vouched for by a current one.
+/// Introduces a new stamp key. A current key signs it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StampKeyStatement {
-    /// The cluster.
     pub cluster_id: ClusterId,
-    /// The new key.
     pub key: StampKey,
 }
 
@@ -162,9 +155,7 @@ impl Statement for StampKeyStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyRetirementStatement {
-    /// The cluster.
     pub cluster_id: ClusterId,
-    /// The key to retire.
     pub key_id: String,
 }
 
@@ -176,7 +167,6 @@ impl Statement for KeyRetirementStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Signed<S> {
-    /// What was signed.
     pub statement: S,
     /// Id of the key that signed.
     pub key_id: String,
@@ -185,10 +175,10 @@ pub struct Signed<S> {
     pub signature: Vec<u8>,
 }
 
-/// Why a signature does not hold.
+/// Why a signature could not be verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StampError {
-    /// The public key is no Ed25519 point.
+    /// The public key is not a valid Ed25519 point.
     #[error("the stamp key is not a valid Ed25519 key")]
     BadKey,
     /// The signature is not 64 bytes, or does not verify.
@@ -197,7 +187,6 @@ pub enum StampError {
 }
 
 impl<S: Statement> Signed<S> {
-    /// Signs `statement`.
     pub fn sign(statement: S, key_id: &str, key: &SigningKey) -> Self {
         let signature = key.sign(&statement.message()).to_bytes().to_vec();
         Self {
@@ -207,7 +196,7 @@ impl<S: Statement> Signed<S> {
         }
     }
 
-    /// Verifies the signature under `key`; says nothing about what the statement binds.
+    /// Verifies only the signature under `key`. The caller must check the statement's fields.
     pub fn verify(&self, key: &StampKey) -> Result<(), StampError> {
         let bytes = key.public_key.as_slice().try_into().map_err(|_| StampError::BadKey)?;
         let public = VerifyingKey::from_bytes(bytes).map_err(|_| StampError::BadKey)?;
@@ -218,7 +207,7 @@ impl<S: Statement> Signed<S> {
     }
 }
 
-/// Digest of a whole stamp, signature included: what the next governance stamp names as `previous`.
+/// Digest of a whole stamp, including its signature. The next governance stamp names it as `previous`.
 pub fn stamp_digest<S: Statement>(signed: &Signed<S>) -> Digest {
     let mut bytes = signed.statement.message();
     bytes.extend_from_slice(&signed.signature);

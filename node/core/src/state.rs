@@ -1,4 +1,5 @@
-//! What apply reads and what it writes: the view over the replicated state, and its rows.
+//! The interface between the rules and storage: apply reads through `StateView` and returns a list of `Change`s. The
+//! store implements it on disk, and `MemoryState` in memory.
 
 use std::sync::Arc;
 
@@ -13,16 +14,15 @@ use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
 use crate::webhook::{Delivery, TargetHealth};
 
-/// Read access to the replicated state as of the entry before the one being applied.
+/// Read access to the replicated state as it was before the entry being applied.
 ///
-/// An `Err` is a fault of the storage and stops the node; "not there" is `Ok(None)`.
+/// An `Err` is a storage failure and stops the node. A missing row is `Ok(None)`.
 pub trait StateView {
     /// Why a row could not be read.
     type Error: std::error::Error + Send + Sync + 'static;
 
-    /// The cluster record; none before bootstrap.
+    /// The cluster record; `None` before bootstrap.
     fn cluster(&self) -> Result<Option<Arc<ClusterRecord>>, Self::Error>;
-    /// One stamp key.
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, Self::Error>;
     /// The request that used this nonce.
     fn nonce(&self, nonce: &str) -> Result<Option<RequestId>, Self::Error>;
@@ -33,63 +33,56 @@ pub trait StateView {
         name: &str,
         spec_digest: Digest,
     ) -> Result<Option<RequestId>, Self::Error>;
-    /// One namespace.
     fn namespace(&self, path: &NamespacePath) -> Result<Option<Arc<ConfigNamespace>>, Self::Error>;
     /// The path that the `ConfigNamespace` object `kubernetes_namespace/name` claims.
     fn claimed_path(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<NamespacePath>, Self::Error>;
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Result<Vec<Arc<ConfigNamespace>>, Self::Error>;
-    /// One entry; present as soon as the key has had a version, also when deleted.
+    /// The key's entry. It exists from the first version on, even after the key is deleted.
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
-    /// The same where there is more to say of a key than which version is live ([`ConfigEntry::is_plain`]): one look-up.
+    /// Like `entry`, but needs a single lookup and returns `None` for a plain entry ([`ConfigEntry::is_plain`]).
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
-    /// The live version of a key, without its value; none if it is deleted or was never there.
+    /// The key's live version without its value; `None` if the key is deleted or never existed.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
     /// The first `limit` live keys of a namespace, in order. Applying commands at cluster version 3 or later needs it; the
     /// default lists none, so that implementations for earlier versions still compile.
     fn list_keys(&self, _namespace: &NamespacePath, _limit: usize) -> Result<Vec<ConfigKey>, Self::Error> {
         Ok(Vec::new())
     }
-    /// One version of a key.
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Self::Error>;
-    /// One publish request.
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, Self::Error>;
-    /// The requests on which people still have a say, or that wait to be published.
+    /// The IDs of the requests that await review or publication.
     fn open_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
-    /// Something that a namespace holds beside the namespaces below it; none if it may be deleted.
+    /// A live key, draft or open request that prevents deleting the namespace, if any. Descendants are not considered.
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
-    /// True if a namespace at `path` has, or an earlier one had, a key: its versions are kept.
+    /// Returns whether any key has history at `path`, including keys of a deleted namespace.
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
-    /// Log index of the last publish, write or deletion in a namespace, or of a change of what is final there; 0 before the first.
+    /// Log index of the last change to a value or a `final` flag in the namespace; 0 before the first.
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
-    /// The draft of a key.
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
-    /// One revision of a schema.
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
     /// The last revision of a schema; 0 before the first.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
-    /// One API key.
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
-    /// One delivery of a webhook that is not finished.
+    /// An unfinished webhook delivery.
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, Self::Error>;
-    /// How deliveries to a target went; none before the first.
+    /// The delivery statistics of a webhook target; `None` before its first delivery.
     fn target_health(&self, namespace: &NamespacePath, target: &str) -> Result<Option<TargetHealth>, Self::Error>;
-    /// What came of the call with this idempotency key.
+    /// The stored outcome of the write with this idempotency key.
     fn idempotency(&self, key: Digest) -> Result<Option<IdempotencyRecord>, Self::Error>;
-    /// Idempotency keys that ended before `time`, the oldest first, at most `limit`.
+    /// Up to `limit` idempotency keys that expired before `time`, oldest first.
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Self::Error>;
-    /// Where the audit chain ends.
+    /// The end of the audit chain.
     fn audit_head(&self) -> Result<AuditHead, Self::Error>;
 }
 
-/// What keeps a namespace from being deleted.
+/// Content that prevents a namespace from being deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Occupant {
     /// A live key.
     Key(ConfigKey),
-    /// A draft.
     Draft(ConfigKey),
-    /// A request that is not decided or not published.
+    /// An open publish request.
     Request(RequestId),
 }
 
@@ -103,35 +96,29 @@ impl std::fmt::Display for Occupant {
     }
 }
 
-/// One revision of a schema as replicated.
+/// The replicated record of one schema revision.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StoredSchema {
-    /// Where and which.
     pub reference: SchemaReference,
     /// Canonical JSON text.
     pub text: String,
-    /// Who stored it.
     pub stored_by: crate::principal::Principal,
-    /// When.
     pub stored_at: Timestamp,
 }
 
-/// One write produced by apply. Rows replace the row of the same identity.
+/// A row change that apply returns for the store to write. A put replaces the row with the same key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// The cluster record.
     PutCluster(ClusterRecord),
     /// A stamp key, by `key_id`.
     PutStampKey(StampKey),
     /// A used nonce and the request that used it.
     PutNonce {
-        /// The nonce.
         nonce: String,
-        /// Who used it.
         request_id: RequestId,
     },
-    /// A spec of an object that was published, and the request that did it.
+    /// Marks an object's spec as published by the given request.
     PutAppliedSpec {
         /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
@@ -139,12 +126,11 @@ pub enum Change {
         name: String,
         /// Digest of the spec.
         spec_digest: Digest,
-        /// Which request published it.
         request_id: RequestId,
     },
     /// A namespace, by path.
     PutNamespace(Box<ConfigNamespace>),
-    /// `kubernetes_namespace/name` claims `path`.
+    /// Records that the object `kubernetes_namespace/name` claims `path`.
     PutClaim {
         /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
@@ -153,7 +139,7 @@ pub enum Change {
         /// The claimed path.
         path: NamespacePath,
     },
-    /// The claim is gone.
+    /// Removes the claim of the object `kubernetes_namespace/name`.
     DeleteClaim {
         /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
@@ -166,64 +152,52 @@ pub enum Change {
     PutVersion(Box<Version>),
     /// A publish request, by id.
     PutRequest(Box<PublishRequest>),
-    /// The namespace is gone.
     DeleteNamespace(NamespacePath),
-    /// A version that the retention drops.
+    /// Deletes a version that is past retention.
     DeleteVersion {
-        /// Namespace of the key.
         namespace: NamespacePath,
-        /// The key.
         key: ConfigKey,
-        /// The version.
         number: u64,
     },
-    /// Log index of the last change of a value in a namespace.
+    /// Sets the log index of the last value change in a namespace.
     PutContentRevision {
-        /// The namespace.
         path: NamespacePath,
-        /// The index.
         revision: u64,
     },
     /// A draft, by (namespace, key).
     PutDraft(Box<Draft>),
-    /// The draft is gone.
     DeleteDraft {
-        /// Namespace of the key.
         namespace: NamespacePath,
-        /// The key.
         key: ConfigKey,
     },
     /// A revision of a schema; also becomes the last one of its path.
     PutSchema(Box<StoredSchema>),
     /// An API key, by name.
     PutApiKey(Box<ApiKeyRecord>),
-    /// A delivery that is not finished, by id.
+    /// An unfinished webhook delivery, by ID.
     PutDelivery(Box<Delivery>),
-    /// The delivery is finished.
+    /// Removes a webhook delivery that succeeded or was abandoned.
     DeleteDelivery {
-        /// Its id.
         id: String,
     },
-    /// How deliveries to a target went, by (namespace, target).
+    /// A webhook target's delivery statistics, by (namespace, target).
     PutTargetHealth(Box<TargetHealth>),
-    /// What came of a call, by its idempotency key.
+    /// The outcome of a write, by its idempotency key.
     PutIdempotency(Box<IdempotencyRecord>),
-    /// The idempotency key has ended.
+    /// Removes an expired idempotency record.
     DeleteIdempotency {
-        /// When.
         ends_at: Timestamp,
-        /// The key.
         key: Digest,
     },
     /// The next audit event, by (index, seq); also moves the audit head.
     AppendAudit(Box<AuditEvent>),
-    /// Lists an audit event of an ancestor for a namespace whose effective values it changed.
+    /// Adds an ancestor's audit event to the audit view of a namespace whose effective values it changed.
     ListInheritedEvent {
         /// The descendant.
         namespace: NamespacePath,
         /// Log index of the event.
         index: u64,
-        /// Its number among the events of that log entry.
+        /// The event's position within that log entry.
         seq: u32,
     },
 }

@@ -1,4 +1,4 @@
-//! Characters that a reader cannot see.
+//! Detects invisible Unicode characters, which keys must not contain.
 
 /// The general categories Cf, Zl and Zp, and `Default_Ignorable_Code_Point`, which includes every direction mark:
 /// `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.

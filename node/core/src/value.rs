@@ -27,14 +27,13 @@ pub enum ValueType {
     Json,
     /// Bytes.
     Binary,
-    /// The address of a secret kept elsewhere, like `vault://payments/stripe#key`; stored and returned as it is.
+    /// A reference to an external secret, like `vault://payments/stripe#key`. Stored and returned unresolved.
     SecretRef,
 }
 
-/// Why a value was refused.
+/// Why a value is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValueError {
-    /// Not JSON at all.
     #[error("not valid JSON: {0}")]
     Malformed(String),
     /// A number that a double would round (RFC 7493 section 2.2).
@@ -45,47 +44,35 @@ pub enum ValueError {
     DuplicateMember(String),
     /// Nested deeper than [`ConfigValue::MAX_DEPTH`].
     #[error("nested deeper than {limit} levels")]
-    TooDeep {
-        /// The limit.
-        limit: usize,
-    },
-    /// Larger than the limit.
+    TooDeep { limit: usize },
+    /// The value exceeds the size limit, in bytes.
     #[error("the value has {actual} bytes, the limit is {limit}")]
-    TooLarge {
-        /// Its size in bytes.
-        actual: usize,
-        /// The limit in bytes.
-        limit: usize,
-    },
-    /// Not base64.
+    TooLarge { actual: usize, limit: usize },
     #[error("not valid base64: {0}")]
     BadBase64(String),
-    /// Not the address of a secret.
+    /// Not a valid secret reference.
     #[error(
         "a secret reference begins with vault://, keyvault://, k8s://secret/ or env:// and has at most {limit} visible ASCII characters"
     )]
-    BadReference {
-        /// The limit in bytes.
-        limit: usize,
-    },
+    BadReference { limit: usize },
 }
 
-/// How the value of a sensitive or encrypted key is kept: its digest is keyed, so that nobody can guess the value by
-/// trying, and its bytes may be sealed.
+/// How a sensitive or encrypted value is stored. Its digest is keyed, so that the value cannot be brute-forced, and its
+/// bytes may be encrypted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Protection {
-    /// Id of the sealing key, 1 to 64 characters.
+    /// ID of the encryption key, 1 to 64 characters.
     pub key_id: String,
     /// HMAC-SHA-256 of type and canonical bytes.
     pub digest: Digest,
-    /// True: the stored bytes are an AES-256-GCM envelope and not the value.
+    /// True if the stored bytes are an AES-256-GCM envelope rather than the value.
     pub is_sealed: bool,
 }
 
-/// One value in canonical form: equal values have equal bytes, hence equal digests.
+/// A value in canonical form, so that equal values have equal bytes and equal digests.
 ///
-/// In JSON: `{"type":"number","canonical":"1000"}`, bytes of binary and sealed values in base64.
+/// Serializes as `{"type":"number","canonical":"1000"}`, with binary and encrypted bytes in base64.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "WireValue", into = "WireValue")]
 pub struct ConfigValue {
@@ -101,13 +88,13 @@ impl ConfigValue {
     pub const MAX_DEPTH: usize = canonical_json::MAX_DEPTH;
     /// Longest secret reference in bytes.
     pub const MAX_REFERENCE_BYTES: usize = 2048;
-    /// What sealing adds to a value at most, in bytes.
+    /// Maximum bytes that encryption adds to a value.
     pub const MAX_ENVELOPE_BYTES: usize = 64;
 
-    /// A value from JSON text: a JSON string becomes a string, an object or array `json`, and so on.
+    /// Parses JSON text. A JSON string becomes a string value, an object or array a `json` value, and so on.
     ///
     /// # Errors
-    /// Whatever would have to be rounded, merged or guessed is refused.
+    /// Rejects anything that would have to be rounded, merged or guessed.
     pub fn from_json_text(text: &str) -> Result<Self, ValueError> {
         let canonical = canonical_json_text(text)?;
         let value_type = match canonical.as_bytes().first() {
@@ -145,7 +132,7 @@ impl ConfigValue {
         )
     }
 
-    /// The address of a secret kept elsewhere.
+    /// A reference to an external secret.
     pub fn from_reference(text: &str) -> Result<Self, ValueError> {
         let limit = Self::MAX_REFERENCE_BYTES;
         let schemes = ["vault://", "keyvault://", "k8s://secret/", "env://"];
@@ -158,19 +145,19 @@ impl ConfigValue {
         Err(ValueError::BadReference { limit })
     }
 
-    /// The same value with a keyed digest.
+    /// Attaches a keyed digest, leaving the bytes in plain text.
     ///
     /// # Errors
-    /// If the value is protected already.
+    /// If the value is already protected.
     pub fn with_keyed_digest(self, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
         let stored = self.canonical.clone();
         self.with_protection(stored, key_id, digest, false)
     }
 
-    /// The same value sealed: `envelope` instead of its bytes.
+    /// Replaces the value's bytes with their encrypted `envelope`, and attaches a keyed digest.
     ///
     /// # Errors
-    /// If the value is protected already, or the envelope is larger than a value and its envelope may be.
+    /// If the value is already protected, or the envelope exceeds the size limit.
     pub fn with_envelope(self, envelope: Vec<u8>, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
         self.with_protection(envelope, key_id, digest, true)
     }
@@ -200,17 +187,17 @@ impl ConfigValue {
         })
     }
 
-    /// How it is protected; none for ordinary values.
+    /// How the value is protected; `None` for an ordinary value.
     pub fn protection(&self) -> Option<&Protection> {
         self.protection.as_deref()
     }
 
-    /// True if the stored bytes are an envelope and not the value.
+    /// Returns whether the stored bytes are encrypted.
     pub fn is_sealed(&self) -> bool {
         self.protection.as_ref().is_some_and(|protection| protection.is_sealed)
     }
 
-    /// Rebuilds a value from its stored parts; the bytes of an unsealed one must be canonical for the type.
+    /// Rebuilds a value from its stored parts. Unless encrypted, the bytes must be canonical for the type.
     pub fn from_parts(
         value_type: ValueType,
         stored: Vec<u8>,
@@ -251,18 +238,17 @@ impl ConfigValue {
         })
     }
 
-    /// Its type.
     pub fn value_type(&self) -> ValueType {
         self.value_type
     }
 
-    /// The canonical bytes: raw text of a string or reference, raw bytes of binary, canonical JSON (RFC 8785) of
-    /// everything else; of a sealed value its envelope.
+    /// The canonical bytes: raw text for a string or reference, raw bytes for binary, and canonical JSON (RFC 8785)
+    /// otherwise. For an encrypted value, its envelope.
     pub fn canonical_bytes(&self) -> &[u8] {
         &self.canonical
     }
 
-    /// The value as JSON text; binary, and the envelope of a sealed one, as a base64 string.
+    /// The value as JSON text. Binary and encrypted values become base64 strings.
     pub fn to_json_text(&self) -> String {
         match self.json_string() {
             Some(text) => serde_json::Value::from(text).to_string(),
@@ -270,7 +256,7 @@ impl ConfigValue {
         }
     }
 
-    /// What the value is in JSON if it is a string there: texts, references and base64.
+    /// The string content, for values that appear in JSON as a string: text, references and base64.
     pub fn json_string(&self) -> Option<Cow<'_, str>> {
         if self.is_sealed() {
             return Some(STANDARD.encode(&self.canonical).into());
@@ -286,7 +272,7 @@ impl ConfigValue {
         String::from_utf8_lossy(&self.canonical)
     }
 
-    /// SHA-256 over type and canonical bytes; of a protected value its keyed digest.
+    /// SHA-256 over the type and canonical bytes, or the keyed digest of a protected value.
     pub fn digest(&self) -> Digest {
         match &self.protection {
             Some(protection) => protection.digest,
@@ -370,11 +356,11 @@ pub fn value_digest(value: &ConfigValue) -> Digest {
     Digest::from_bytes(hasher.finalize().into())
 }
 
-/// Canonical JSON (RFC 8785) of foreign JSON text.
+/// Canonicalizes externally supplied JSON text (RFC 8785).
 ///
 /// # Errors
-/// Duplicate members, numbers a double would round, lone surrogates and nesting over
-/// [`ConfigValue::MAX_DEPTH`] are refused, never altered.
+/// Rejects duplicate members, numbers that a double would round, lone surrogates and nesting beyond
+/// [`ConfigValue::MAX_DEPTH`], rather than altering them.
 pub fn canonical_json_text(text: &str) -> Result<String, ValueError> {
     Ok(canonical_json::canonicalize(text)?)
 }

@@ -1,4 +1,7 @@
-//! What the proposing leader found by the schemas, and which revisions it looked at. Apply compares the revisions.
+//! The leader's schema validation result, which it attaches to a proposal.
+//!
+//! Apply never evaluates schemas. A verdict records the revisions that the leader read, and apply rejects it as
+//! outdated if they have changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,48 +12,49 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::schema::{KeyRules, Violation};
 use crate::warning::Warning;
 
-/// The judgement on the change of one key, or on the combined result of a change set.
+/// The result of validating a change of one key, or a whole change set, against the schemas.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Verdict {
-    /// Revision of every namespace whose schema holds for the key. Another set, or another revision: judge again.
+    /// The revision of each namespace whose schema applies. If the set or a revision differs at apply, the verdict is
+    /// outdated.
     pub namespaces: BTreeMap<NamespacePath, u64>,
-    /// Content revision of the key's namespace, where a schema looks at more than the key alone.
+    /// The content revision of the key's namespace, if a schema depends on other keys too.
     #[serde(default)]
     pub content_revision: Option<u64>,
-    /// Live version of the key that the change was compared with, 0 where it had none. None if the new value is allowed whatever it
-    /// replaces: writers of one key then do not outdate each other.
+    /// The live version that the change was compared with, 0 for none. `None` if the new value is valid whatever it
+    /// replaces, so that concurrent writers of one key do not outdate each other's verdicts.
     pub live_version: Option<u64>,
-    /// What the schemas say about the key.
+    /// The schemas' rules for the key.
     #[serde(default)]
     pub rules: KeyRules,
-    /// Violations that the change would bring in, at most [`crate::schema::MAX_VIOLATIONS`].
+    /// Violations that the change would introduce, at most [`crate::schema::MAX_VIOLATIONS`].
     #[serde(default)]
     pub violations: Vec<Violation>,
-    /// Of a change set, in place of `rules`: the keys that the schemas say something about.
+    /// For a change set, replaces `rules`: the rules of each key that has any.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub key_rules: BTreeMap<ConfigKey, KeyRules>,
-    /// The warnings about the change. The leader looks for them only where `workflow.warnings` is `deny`; none elsewhere.
+    /// The change's warnings. The leader collects them only if `workflow.warnings` is `deny`; otherwise `None`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<Vec<Warning>>,
-    /// From cluster version 3 on, unless the result depends on nothing but the namespace's schemas and the new values.
+    /// Set from cluster version 3 on, unless the result depends only on the namespace's schemas and the new values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub views: Option<Box<ValidatedViews>>,
 }
 
-/// Which effective views the leader validated, and what it found that apply cannot.
+/// The effective views that the leader validated, and its findings that apply cannot compute itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ValidatedViews {
-    /// The fingerprint of the change's effect at the time.
+    /// The fingerprint of the change's effect at validation time.
     pub fingerprint: Digest,
-    /// What that covers.
+    /// The reads that the fingerprint covers.
     pub read: ReadSet,
-    /// The descendants that the change reaches in ways that only parsed values show.
+    /// The affected descendants that can only be found by parsing values.
     #[serde(default, skip_serializing_if = "OverrideImpact::is_empty")]
     pub reach: OverrideImpact,
-    /// True if a violation is about an immutable or encrypted key, for which undo has no exception. The list of violations may
-    /// be cut short, or not say so.
+    /// True if a violation concerns an immutable or encrypted key, for which an undo gets no exemption. A separate
+    /// flag, because the list of violations may be truncated or not show this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forbids_undo: bool,
 }
@@ -59,22 +63,22 @@ pub struct ValidatedViews {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ReadSet {
-    /// The namespaces whose schemas relate keys to each other, so that it read the whole of each changed view under them.
+    /// The namespaces whose schemas relate keys to each other. The leader read all of each changed view under them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub cross_key_schemas: BTreeSet<NamespacePath>,
-    /// It read every descendant's keys, to find other spellings of a final key.
+    /// True if the leader read every descendant's keys, to find other spellings of a final key.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub all_descendants: bool,
 }
 
-/// Descendants that a change reaches although they have values of their own.
+/// The descendants that a change affects even though they override the key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct OverrideImpact {
-    /// Those with a value that a final key starts or stops to override, under any spelling.
+    /// Descendants with a value that a final key starts or stops overriding, under any spelling.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overridden: BTreeSet<NamespacePath>,
-    /// Those whose Spring clients get a changed member of an object or a file, which Spring merges with the override.
+    /// Descendants whose Spring clients see the change, because Spring merges the object or file with the override.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub merged: BTreeSet<NamespacePath>,
 }
@@ -91,7 +95,7 @@ impl OverrideImpact {
 }
 
 impl Verdict {
-    /// What the schemas say about `key`, which is one of those validated.
+    /// The schemas' rules for `key`, which must be one of the validated keys.
     pub fn rules_for(&self, key: &ConfigKey) -> &KeyRules {
         self.key_rules.get(key).unwrap_or(&self.rules)
     }

@@ -1,17 +1,16 @@
-//! Warnings about a change: pure data. The parsers and renderers that find them run in the node, never in apply.
+//! Warnings about a change, as plain data. The parsers and renderers that find them run in the node, never in apply.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::ConfigKey;
 
-/// Something about the change of one key that is allowed, and probably a mistake. Never holds a secret's value.
+/// A change to a key that is allowed but probably a mistake. Never contains a secret's value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Warning {
     /// One of the constants of this type. A string, so that clients can read the codes of later versions.
     pub code: String,
-    /// The key that is changed.
     pub key: ConfigKey,
-    /// What is wrong, for people.
+    /// A human-readable description.
     pub message: String,
 }
 
@@ -32,18 +31,17 @@ impl Warning {
     pub const SECRET_IN_DESCENDANT: &str = "SecretInDescendant";
     /// Spring clients will not get the value, because an ancestor has it as final under another spelling.
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
-    /// The request asks for `autoUndo`, but no rollout or watch would notice that it does harm.
+    /// The request sets `autoUndo`, but no rollout or watch would detect a failure.
     pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
     /// The undo window ends before the rollout or watch does.
     pub const UNDO_WINDOW_TOO_SHORT: &str = "UndoWindowTooShort";
-    /// Stands for the warnings that are not listed.
+    /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 
-    /// Most warnings of one change, [`Self::TOO_MANY`] included.
+    /// Maximum warnings per change, including [`Self::TOO_MANY`].
     pub const MAX_LISTED: usize = 50;
-    /// Longest message in bytes.
     pub const MAX_MESSAGE_BYTES: usize = 1024;
-    /// Most warnings that [`Self::summary`] spells out.
+    /// Maximum warnings listed by [`Self::summary`].
     const MAX_IN_SUMMARY: usize = 3;
 
     /// A warning, with `message` cut to the limit.
@@ -56,7 +54,7 @@ impl Warning {
         }
     }
 
-    /// The first of `warnings` in one line.
+    /// Joins the first few `warnings` into one line.
     pub fn summary(warnings: &[Self]) -> String {
         let first = warnings.iter().take(Self::MAX_IN_SUMMARY);
         let first: Vec<_> = first.map(|it| format!("{}: {}", it.key, it.message)).collect();

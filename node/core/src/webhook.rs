@@ -1,4 +1,5 @@
-//! Webhook targets of a namespace, and which of them an event is delivered to.
+//! Outgoing webhooks: a namespace's targets, the events that they subscribe to, and the replicated delivery queue. The
+//! node does the sending.
 
 mod address_class;
 mod delivery;
@@ -20,89 +21,66 @@ pub use headers::WebhookHeaders;
 pub use health::{TargetHealth, TargetState};
 pub use url::{WebhookHost, WebhookUrl};
 
-/// Why a webhook target was refused; names the limit that was broken.
+/// Why a webhook target is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WebhookError {
     /// More targets than [`WebhookTarget::MAX_PER_NAMESPACE`].
     #[error("{actual} webhook targets, the limit is {limit}")]
-    TooMany {
-        /// How many there are.
-        actual: usize,
-        /// How many there may be.
-        limit: usize,
-    },
-    /// Two targets of one namespace with one name.
+    TooMany { actual: usize, limit: usize },
+    /// Two targets in one namespace have the same name.
     #[error("two webhook targets are named {name}")]
-    DuplicateName {
-        /// The name.
-        name: String,
-    },
-    /// A name of the wrong shape.
+    DuplicateName { name: String },
+    /// A name that does not match its required pattern.
     #[error("{what} {given:?} must match {shape}")]
     Shape {
-        /// What was parsed.
+        /// The kind of name, for the message.
         what: &'static str,
         /// The offending text, cut to 64 characters.
         given: String,
-        /// The shape it must have, as a regular expression.
+        /// The required pattern, as a regular expression.
         shape: &'static str,
     },
-    /// A URL that is not sent to. The URL itself is not repeated: it may carry a credential.
+    /// An invalid or forbidden URL. The error omits the URL, which may contain a credential.
     #[error("the webhook url is refused: {detail}")]
-    Url {
-        /// What is wrong with it.
-        detail: &'static str,
-    },
+    Url { detail: &'static str },
     /// More headers than [`WebhookHeaders::MAX`].
     #[error("{actual} headers, the limit is {limit}")]
-    TooManyHeaders {
-        /// How many there are.
-        actual: usize,
-        /// How many there may be.
-        limit: usize,
-    },
-    /// A header that is not sent. Its value is not repeated: it may be a credential.
+    TooManyHeaders { actual: usize, limit: usize },
+    /// An invalid or forbidden header. The error omits the value, which may be a credential.
     #[error("the header {name:?} is refused: {detail}")]
-    Header {
-        /// Its name.
-        name: String,
-        /// What is wrong with it.
-        detail: &'static str,
-    },
+    Header { name: String, detail: &'static str },
 }
 
-/// Where events of a namespace are sent.
+/// An endpoint that receives a namespace's events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WebhookTarget {
     /// Unique in its namespace.
     pub name: TargetName,
-    /// Where to; `{secret}` in its path or query stands for the token in the secret file.
+    /// `{secret}` in the path or query is replaced with the token from the secret file.
     pub url: WebhookUrl,
-    /// How the payload is written.
     #[serde(default)]
     pub format: WebhookFormat,
     /// Which events are sent; empty for all.
     #[serde(default)]
     pub events: BTreeSet<WebhookEvent>,
-    /// Which file holds what payloads are signed with.
+    /// The file with the secret that signs payloads.
     pub secret: SecretSource,
-    /// Whether events of the namespaces below are sent too.
+    /// Whether events of descendant namespaces are sent too.
     #[serde(default)]
     pub recursive: bool,
-    /// What messages carry beside Confman's own headers.
+    /// Extra headers to send, in addition to Confman's own.
     #[serde(default, skip_serializing_if = "WebhookHeaders::is_empty")]
     pub headers: WebhookHeaders,
-    /// Whether messages show old and new values, except secrets; none: the cluster's default.
+    /// Whether payloads include old and new values, except secrets. `None` uses the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<bool>,
 }
 
 impl WebhookTarget {
-    /// Most targets of one namespace.
     pub const MAX_PER_NAMESPACE: usize = 16;
 
-    /// Checks what one target alone cannot know: how many there are, and that their names differ.
+    /// Checks the number of targets and that their names are unique.
     ///
     /// # Errors
     /// [`WebhookError::TooMany`] and [`WebhookError::DuplicateName`].
@@ -127,13 +105,13 @@ impl WebhookTarget {
         self.url.has_secret() || self.headers.has_secret()
     }
 
-    /// True if `event` is sent to this target.
+    /// Returns whether this target subscribes to `event`.
     pub fn wants(&self, event: WebhookEvent) -> bool {
         self.events.is_empty() || self.events.contains(&event)
     }
 }
 
-/// How a payload is written.
+/// The payload format of a webhook.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookFormat {
@@ -146,7 +124,7 @@ pub enum WebhookFormat {
     Teams,
 }
 
-/// What is told to the outside.
+/// The events that a webhook can subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookEvent {
@@ -165,7 +143,6 @@ pub enum WebhookEvent {
 }
 
 impl WebhookEvent {
-    /// Every event.
     pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// The `type` of a generic payload; stable.
@@ -187,7 +164,6 @@ impl WebhookEvent {
 pub struct TargetName(String);
 
 impl TargetName {
-    /// Parses a name.
     pub fn parse(text: &str) -> Result<Self, WebhookError> {
         let inner = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
         if (1..=63).contains(&text.len()) && text.bytes().all(inner) {
@@ -197,19 +173,18 @@ impl TargetName {
         }
     }
 
-    /// The name as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Name of a file in the folder of webhook secrets; the secret itself is never replicated.
+/// The name of a file in the webhook secrets directory. The secret itself is never replicated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct SecretSource(String);
 
 impl SecretSource {
-    /// Parses a file name: no separator, no leading dot, so it cannot leave its folder.
+    /// Parses a file name. Separators and a leading dot are rejected, so it cannot escape its directory.
     pub fn parse(text: &str) -> Result<Self, WebhookError> {
         let edge = |byte: &u8| byte.is_ascii_alphanumeric();
         let inner = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
@@ -241,11 +216,11 @@ fn shape_error(what: &'static str, given: &str, shape: &'static str) -> WebhookE
     }
 }
 
-/// The deliveries that `event` makes, all due at `at`.
+/// Creates the deliveries for `event`, all due at `at`.
 ///
-/// `lineage` is the namespace of the event and then its existing ancestors, nearest first, each with its targets. An
-/// ancestor's targets count where they are recursive. The caller ends the lineage after a namespace with
-/// `inherit: false`: whoever lost their roles there is not told either.
+/// `lineage` is the event's namespace and its existing ancestors, nearest first, each with its targets. An ancestor's
+/// targets count only if they are recursive. The caller must end the lineage after a namespace with `inherit: false`,
+/// so that those who lose their roles there are not notified either.
 pub fn deliveries_for<'a>(
     lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,
     event: WebhookEvent,

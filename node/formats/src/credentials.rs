@@ -1,9 +1,9 @@
-//! Values that look like credentials, by their name or their content.
+//! Heuristics that detect values that look like credentials, by their name or their content.
 
 use crate::decode::{decode, guess_charset};
 use crate::tree::{Node, Value};
 
-/// The last word of a name that holds a credential.
+/// A name that ends with one of these words suggests a credential.
 const CREDENTIAL_WORDS: [&str; 10] = [
     "apikey",
     "credentials",
@@ -16,7 +16,7 @@ const CREDENTIAL_WORDS: [&str; 10] = [
     "secretkey",
     "token",
 ];
-/// The word before `key` in such a name.
+/// A name that ends with one of these words and `key` suggests a credential.
 const KEY_QUALIFIERS: [&str; 11] = [
     "access",
     "account",
@@ -30,7 +30,7 @@ const KEY_QUALIFIERS: [&str; 11] = [
     "secret",
     "signing",
 ];
-/// Prefixes of well-known tokens, with the least length of a whole one.
+/// Prefixes of well-known tokens, each with the minimum length of a complete token.
 const TOKEN_PREFIXES: [(&str, usize); 16] = [
     ("AKIA", 20),
     ("ASIA", 20),
@@ -50,7 +50,7 @@ const TOKEN_PREFIXES: [(&str, usize); 16] = [
     ("xoxp-", 24),
 ];
 
-/// The line, from 1, on which the value `text` of `name` seems to hold a credential.
+/// Returns the line number, starting at 1, on which the value `text` of `name` seems to contain a credential.
 ///
 /// Settings inside the text are checked too, as in a connection string or a whole file.
 pub fn find_credential(name: &str, text: &str) -> Option<usize> {
@@ -67,7 +67,7 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     text.lines().position(has_credential).map(|index| index + 1)
 }
 
-/// The line of the first credential in the value of `name`.
+/// Returns the line of the first credential in `node`, which is the value of `name`.
 pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
     if let Value::Map(members) = &node.value {
         // An environment variable as Kubernetes and Helm charts list it.
@@ -75,7 +75,7 @@ pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
         return variable().or_else(|| members.iter().find_map(|(name, member)| find_in_node(name, member)));
     }
     if let Value::List(items) = &node.value {
-        // A long name is not split into words again for each item.
+        // Keep only the end of a long name, which is split into words again for each item.
         let name = &name[name.ceil_char_boundary(name.len().saturating_sub(64))..];
         return items.iter().find_map(|item| find_in_node(name, item));
     }
@@ -84,7 +84,7 @@ pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
 
 fn find_in_scalar(name: &str, node: &Node) -> Option<usize> {
     let line = if let Value::Bytes(bytes) = &node.value {
-        // Latin-1 and UTF-16 files are kept as binary, which hides nothing.
+        // Latin-1 and UTF-16 files are kept as binary, but their credentials are just as readable.
         find_credential(name, &decode(bytes, Some(guess_charset(bytes)?)).ok()?.text)?
     } else {
         find_credential(name, node.value.scalar_text()?)?
@@ -95,7 +95,7 @@ fn find_in_scalar(name: &str, node: &Node) -> Option<usize> {
 fn is_credential_by_name(name: &str, value: &str) -> bool {
     let words = split_words(name);
     let is_secret = match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
-        // nginx names upstreams so.
+        // In nginx, these directives name upstreams.
         [.., "proxy" | "fastcgi" | "grpc", "pass"] | [] => false,
         [.., before, "key"] => KEY_QUALIFIERS.contains(before),
         [.., "secret", "key", "base"] => true,
@@ -104,7 +104,7 @@ fn is_credential_by_name(name: &str, value: &str) -> bool {
     is_secret && !is_placeholder(value)
 }
 
-/// The words of `DB_PASSWORD`, `db.password` or `dbPassword`, in lower case.
+/// Splits `DB_PASSWORD`, `db.password` or `dbPassword` into lower-case words.
 fn split_words(name: &str) -> Vec<String> {
     let (mut words, mut previous) = (Vec::<String>::new(), ' ');
     for character in name.chars() {
@@ -121,7 +121,7 @@ fn split_words(name: &str) -> Vec<String> {
     words
 }
 
-/// Whether a value is absent, a switch, a reference to a secret, or encrypted.
+/// Returns `true` if a value is nearly empty, a keyword, a reference to a secret, or encrypted.
 fn is_placeholder(value: &str) -> bool {
     const PREFIXES: [&str; 14] = [
         "${",
@@ -164,7 +164,7 @@ fn has_password(rest: &str) -> bool {
     password.is_some_and(|(_, password)| !is_placeholder(password))
 }
 
-/// Whether `text` is `name=value` or `name: value` with a credential.
+/// Returns `true` if `text` is `name=value` or `name: value` with a credential.
 fn is_credential_setting(text: &str) -> bool {
     let separator = text
         .find('=')

@@ -1,4 +1,4 @@
-//! Bytes to text. No byte is ever replaced: what is not valid in its encoding is an error.
+//! Decodes bytes to text. Decoding is strict: a byte that is invalid in the encoding is an error, never replaced.
 
 use std::borrow::Cow;
 
@@ -6,7 +6,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use crate::lines::LineIndex;
 
-/// Text, and how it was encoded.
+/// Decoded text and its original encoding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decoded<'b> {
     /// The text, without a byte-order mark.
@@ -15,10 +15,9 @@ pub struct Decoded<'b> {
     pub encoding: &'static str,
 }
 
-/// Why bytes are not text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// The label names no encoding.
+    /// The charset label is not a known encoding.
     #[error("unknown charset {0:?}")]
     UnknownCharset(String),
     /// The bytes are not valid in the encoding.
@@ -26,7 +25,7 @@ pub enum DecodeError {
     Malformed {
         /// Name of the encoding.
         encoding: &'static str,
-        /// The first line that is not valid, from 1.
+        /// The first invalid line, starting at 1.
         line: usize,
     },
 }
@@ -57,7 +56,7 @@ pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>,
     })
 }
 
-/// The charset of bytes that seem to be text in another encoding than UTF-8.
+/// Guesses the charset of bytes that seem to be text in an encoding other than UTF-8.
 pub fn guess_charset(bytes: &[u8]) -> Option<&'static str> {
     let zeros = |parity| bytes.iter().skip(parity).step_by(2).filter(|byte| **byte == 0).count();
     let is_mostly_zero = |parity| zeros(parity) * 4 > bytes.len();
@@ -79,7 +78,7 @@ pub fn guess_charset(bytes: &[u8]) -> Option<&'static str> {
 
 fn encoding_for_label(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError> {
     match label.trim().to_ascii_lowercase().as_str() {
-        // Senders that say ASCII and send more mean UTF-8.
+        // Senders that declare ASCII but send other bytes mean UTF-8.
         "ascii" | "us-ascii" => Ok(UTF_8),
         "latin-1" => Ok(encoding_rs::WINDOWS_1252),
         // RFC 2781 says big-endian, and Windows sends little-endian.

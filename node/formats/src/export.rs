@@ -1,4 +1,4 @@
-//! Keys to a file: the inverse of an import.
+//! Exports keys as a document, a Consul export or a `ConfigMap` manifest: the inverse of an import.
 
 mod ini;
 mod toml;
@@ -17,16 +17,15 @@ use crate::flatten::Flattening;
 use crate::read::consul::normalize_folder;
 use crate::write::to_flat_text;
 
-/// Keys and their values.
 pub type Values = BTreeMap<ConfigKey, ConfigValue>;
 
-/// Why a format cannot hold a value.
+/// A key or value that the export format cannot represent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct ExportError {
-    /// The key or member.
+    /// The key or nested member.
     pub key: String,
-    /// What the format lacks.
+    /// Why the format cannot represent it.
     pub reason: &'static str,
 }
 
@@ -37,14 +36,14 @@ impl ExportError {
     }
 }
 
-/// A value as JSON; binary is a base64 string.
+/// Converts a value to JSON; binary becomes a base64 string.
 pub fn to_json(value: &ConfigValue) -> Value {
     let text = value.to_json_text();
     // Canonical JSON always parses.
     serde_json::from_str(&text).unwrap_or(Value::String(text))
 }
 
-/// One object with a member for each key, nested again if `flattening` is given.
+/// Builds one object with a member for each key. With `flattening`, joined names are split back into nested objects.
 pub fn to_document(values: &Values, flattening: Option<Flattening<'_>>) -> Result<Map<String, Value>, ExportError> {
     let flat = values.iter().map(|(key, value)| (key.to_string(), to_json(value)));
     match flattening {
@@ -55,7 +54,8 @@ pub fn to_document(values: &Values, flattening: Option<Flattening<'_>>) -> Resul
     }
 }
 
-/// The input of `consul kv import`, with keys below the folder `prefix`. A `separator` in a key starts a subfolder.
+/// Builds the input of `consul kv import`, with keys in the Consul folder `prefix`. A `separator` in a key starts a
+/// subfolder.
 pub fn to_consul(values: &Values, prefix: &str, separator: Option<&str>) -> Value {
     let folder = normalize_folder(prefix);
     let entries = values.iter().map(|(key, value)| {

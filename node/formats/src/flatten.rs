@@ -1,4 +1,4 @@
-//! Nested members as keys with joined names, and back.
+//! Flattens nested objects into keys with joined names for an import, and nests them again for an export.
 
 use confman_core::ids::ConfigKey;
 use serde_json::{Map, Value as Json};
@@ -8,18 +8,18 @@ use crate::message::{Message, Report, excerpt};
 use crate::options::Arrays;
 use crate::tree::{Members, Node, Value};
 
-/// How names are joined.
+/// How nested names are joined into keys.
 #[derive(Clone, Copy, Debug)]
 pub struct Flattening<'a> {
-    /// What stands between two names.
+    /// The text between two nested names.
     pub separator: &'a str,
-    /// What happens to arrays.
+    /// Whether and how arrays are flattened.
     pub arrays: Arrays,
 }
 
 impl Flattening<'_> {
-    /// One member for each leaf; empty objects, empty arrays and nulls are leaves, and so is an object with a name that
-    /// cannot be part of a key.
+    /// Returns one member per leaf. Empty objects, empty arrays and nulls are leaves, and so is an object with a member
+    /// name that cannot be part of a key.
     pub(crate) fn flatten(self, members: Members, report: &mut Report) -> Members {
         let (mut flat, mut message) = (Members::new(), None);
         for (name, node) in members {
@@ -30,6 +30,7 @@ impl Flattening<'_> {
         flat
     }
 
+    /// Records a note for the first name that contains the separator.
     fn check_separator(self, name: &str, line: usize, message: &mut Option<Message>) {
         if message.is_none() && format!("{name}{}", self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
@@ -42,7 +43,8 @@ impl Flattening<'_> {
         }
     }
 
-    /// Whether each member of the object `name` makes a key. Annotations such as `kubernetes.io/name` do not.
+    /// Returns `true` if every member of the object `name` yields a valid key. Annotations such as `kubernetes.io/name`
+    /// do not.
     fn can_split(self, name: &str, members: &Members, report: &mut Report) -> bool {
         let is_key = |inner: &str| ConfigKey::parse(&format!("{name}{}{inner}", self.separator)).is_ok();
         let Some((inner, node)) = members.iter().find(|(inner, _)| !is_key(inner)) else {
@@ -64,7 +66,7 @@ impl Flattening<'_> {
         message: &mut Option<Message>,
         report: &mut Report,
     ) {
-        // The import is refused then, so the rest is not worth making.
+        // Past a limit the import is rejected anyway, so stop flattening.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::KEYS;
         let (separator, Node { line, value }) = (self.separator, node);
         match value {
@@ -97,7 +99,7 @@ impl Flattening<'_> {
         }
     }
 
-    /// The inverse of flattening. Fails with a key that has both a value and keys below it.
+    /// The inverse of flattening. The error is a key that has both a value and nested keys.
     pub(crate) fn nest(self, flat: &Map<String, Json>) -> Result<Map<String, Json>, String> {
         let paths = flat
             .iter()
@@ -157,5 +159,5 @@ impl Flattening<'_> {
     }
 }
 
-/// A key, the names that it joins, and its value.
+/// A key, its path of nested names, and its value.
 type Leaf<'a> = (&'a str, Vec<&'a str>, &'a Json);

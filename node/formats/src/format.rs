@@ -1,4 +1,4 @@
-//! File formats, and which one a file name stands for.
+//! The supported file formats, and their detection from file names.
 
 /// A format of configuration files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames)]
@@ -12,7 +12,6 @@ pub enum Format {
     Json,
     /// YAML 1.2, with anchors and merge keys.
     Yaml,
-    /// TOML.
     Toml,
     /// `name = value` lines in `[sections]`.
     Ini,
@@ -24,13 +23,13 @@ pub enum Format {
     Raw,
 }
 
-/// The last part of a path, on any system.
+/// Returns the last component of a Unix or Windows path.
 pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
 
 impl Format {
-    /// The format that a file name stands for, also with a suffix: `.env.local`, `APP.JSON`, `app.yml.dist`.
+    /// Detects the format from a file name, also one with a suffix: `.env.local`, `APP.JSON`, `app.yml.dist`.
     pub fn from_file_name(path: &str) -> Option<Self> {
         let name = base_name(path);
         let ends = name.rmatch_indices('.').map(|(at, _)| at);
@@ -41,17 +40,17 @@ impl Format {
             .or(is_dotenv.then_some(Self::Dotenv))
     }
 
-    /// Whether it has numbers and booleans. All values of the others are text.
+    /// Returns `true` if the format has numbers and booleans. In the other formats every value is text.
     pub fn is_typed(self) -> bool {
         matches!(self, Self::Json | Self::Yaml | Self::Toml)
     }
 
-    /// Whether it has objects inside objects.
+    /// Returns `true` if the format supports nested objects.
     pub fn is_nested(self) -> bool {
         self.is_typed() || self == Self::Ini
     }
 
-    /// The format that the last extension of `file_name` stands for, in any case.
+    /// Detects the format from the last extension of `file_name`, ignoring case.
     pub(crate) fn from_extension(file_name: &str) -> Option<Self> {
         match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
             "env" => Some(Self::Dotenv),

@@ -1,4 +1,5 @@
-//! Files to the keys of one change set.
+//! Imports files as the keys of one change set. It parses each file, checks key names and credentials, converts the
+//! values, and resolves duplicates across files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,18 +18,16 @@ use crate::tree::{Node, Value};
 /// The value of an imported key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// The value.
     pub value: ConfigValue,
-    /// The format that it was read from.
+    /// The format of the file that the value came from.
     pub format: Format,
-    /// Whether it looks like a credential.
+    /// Whether the value looks like a credential.
     pub is_credential: bool,
 }
 
-/// The result of an import.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImportResult {
-    /// The keys; none if there is an error.
+    /// The imported keys; empty if any message is an error.
     pub entries: BTreeMap<ConfigKey, Entry>,
     /// The keys that were left out as credentials.
     pub skipped: BTreeSet<ConfigKey>,
@@ -39,13 +38,13 @@ pub struct ImportResult {
 }
 
 impl ImportResult {
-    /// Whether nothing can be imported.
+    /// Returns `true` if any message is an error, in which case nothing is imported.
     pub fn has_errors(&self) -> bool {
         self.messages.iter().any(|message| message.severity == Severity::Error)
     }
 }
 
-/// Reads `sources`. Time and memory are bounded by [`limits`].
+/// Imports `sources` as one set of keys. Time and memory are bounded by [`limits`].
 pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
     let mut importer = Importer {
         options,
@@ -74,7 +73,7 @@ struct Importer<'a> {
     options: &'a Options,
     report: Report,
     imported: ImportResult,
-    /// Where each key was found.
+    /// The `file:line` of each key, for messages about duplicates.
     locations: BTreeMap<ConfigKey, String>,
 }
 

@@ -1,4 +1,9 @@
-//! Configuration files to keys and back. Pure: no I/O, clock or randomness.
+//! Converts between configuration files and Confman keys, for the node and the kubectl plugin. Pure: no I/O, clock or
+//! randomness.
+//!
+//! [`import()`] reads dotenv, properties, JSON, YAML, TOML and INI files, Consul exports and `ConfigMap` manifests, and
+//! reports anything ambiguous or lost. [`export`] and [`mod@write`] turn keys back into files, and [`spring`] builds
+//! the property sources of a Spring application.
 
 #[doc(hidden)]
 #[rustfmt::skip]

@@ -1,23 +1,24 @@
-//! What an import reads at most. `docs/reference/limits.md` lists these.
+//! Size limits of an import. `docs/reference/limits.md` lists them.
 
 use confman_core::publish_request::RequestSpec;
 use confman_core::value::ConfigValue;
 
-/// Largest file, in bytes.
+/// Maximum file size in bytes.
 pub const FILE_BYTES: usize = 2 * 1024 * 1024;
-/// Deepest nesting of a file.
+/// Maximum nesting depth of a file.
 pub const DEPTH: usize = ConfigValue::MAX_DEPTH;
-/// Most values in a file, nested ones included.
+/// Maximum number of values in a file, including nested ones.
 pub const VALUES: usize = 200_000;
-/// Most `[`, `{` and `.` outside the strings and comments of a TOML file. Each may start a table, which takes a kilobyte.
+/// Maximum number of `[`, `{` and `.` outside a TOML file's strings and comments. Each may start a table, which takes a
+/// kilobyte.
 pub const TOML_TABLES: usize = 25_000;
-/// Most tokens of a TOML file, white space included.
+/// Maximum number of tokens in a TOML file, including white space.
 pub const TOML_TOKENS: usize = 500_000;
-/// Most bytes that YAML anchors and aliases copy; each value counts 32 besides its text.
+/// Maximum bytes that YAML anchors and aliases may copy; each value counts as 32 bytes plus its text.
 pub const ALIAS_BYTES: usize = 4 * 1024 * 1024;
-/// Most keys of an import, which is one change set.
+/// Maximum number of keys in an import, which must fit one change set.
 pub const KEYS: usize = RequestSpec::MAX_KEYS;
-/// Most documents that are merged.
+/// Maximum number of documents to merge.
 pub const DOCUMENTS: usize = 32;
-/// Most messages of each severity; the others are counted.
+/// Maximum number of messages of each severity; further ones are only counted.
 pub const MESSAGES: usize = 50;

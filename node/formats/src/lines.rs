@@ -1,6 +1,6 @@
-//! Line numbers of byte offsets.
+//! Maps byte offsets in a text to line numbers, for messages.
 
-/// Where each line of a text starts. A line ends with LF, CRLF or CR.
+/// The start offset of each line of a text. A line ends with LF, CRLF or CR.
 pub(crate) struct LineIndex(Vec<usize>);
 
 impl LineIndex {
@@ -11,7 +11,7 @@ impl LineIndex {
         Self(std::iter::once(0).chain(starts).collect())
     }
 
-    /// The line of the byte at `offset`, from 1.
+    /// Returns the line number, starting at 1, of the byte at `offset`.
     pub(crate) fn line_at(&self, offset: usize) -> usize {
         self.0.partition_point(|start| *start <= offset)
     }

@@ -1,45 +1,42 @@
-//! What an import says about a file: where, what, and the options that settle it.
+//! The diagnostics of an import: what was found, where, and which options resolve it.
 
 use crate::limits;
 use crate::syntax::SyntaxError;
 
-/// How much a message matters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub enum Severity {
-    /// A choice that is nearly always right.
+    /// The import made a choice that is nearly always right.
     Note,
-    /// Read one way, and it may be meant in another.
+    /// The input is ambiguous, and the import may have misread it.
     Warning,
-    /// Nothing is imported.
+    /// The import fails, and yields no keys.
     Error,
 }
 
-/// One finding. It never quotes a value that looks like a credential.
+/// One diagnostic. It never quotes a value that looks like a credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// How much it matters.
     pub severity: Severity,
-    /// The file, as it was named.
+    /// The file's name, as the caller gave it.
     pub file: String,
-    /// The line, from 1.
+    /// Line number, starting at 1.
     pub line: Option<usize>,
-    /// The key or member.
+    /// The key or nested member that the message is about.
     pub key: Option<String>,
-    /// What was found.
     pub text: String,
-    /// Each of these settles it.
+    /// Options, any one of which resolves the message.
     pub fixes: Vec<Fix>,
 }
 
-/// An option that settles a message.
+/// An import option that resolves a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fix {
     /// Name of the option.
     pub option: &'static str,
-    /// Its value; none if the user has to choose one.
+    /// The value to use; `None` if the user has to choose one.
     pub value: Option<&'static str>,
-    /// What it does.
+    /// Describes the effect of setting the option.
     pub effect: &'static str,
 }
 
@@ -67,7 +64,7 @@ impl Message {
         Self::new(Severity::Note, text.into())
     }
 
-    /// At `line`; 0 stands for the whole file.
+    /// Sets the line; 0 means the whole file.
     pub(crate) fn at_line(self, line: usize) -> Self {
         let line = (line > 0).then_some(line);
         Self { line, ..self }
@@ -84,6 +81,7 @@ impl Message {
         self
     }
 
+    /// Suggests an option whose value the user has to choose.
     pub(crate) fn suggest_option(mut self, option: &'static str, effect: &'static str) -> Self {
         let value = None;
         self.fixes.push(Fix { option, value, effect });
@@ -101,7 +99,7 @@ impl From<SyntaxError> for Message {
     }
 }
 
-/// The start of a text that may be very long.
+/// Truncates `text` to 253 characters for use in a message.
 pub(crate) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(253) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -138,7 +136,7 @@ impl Report {
         self.counts[Severity::Error as usize] > 0
     }
 
-    /// The messages, errors last.
+    /// Returns the messages sorted by severity, errors last, with a count of those that were dropped.
     pub(crate) fn finish(mut self) -> Vec<Message> {
         for severity in [Severity::Note, Severity::Warning, Severity::Error] {
             let more = self.counts[severity as usize].saturating_sub(limits::MESSAGES);

@@ -1,4 +1,4 @@
-//! How a file is read. Each option is a flag of the plugin and a query parameter of the node, under the same name.
+//! The options of an import. Each is both a flag of the plugin and a query parameter of the node, under the same name.
 
 use std::num::NonZeroUsize;
 use std::str::FromStr;
@@ -8,40 +8,39 @@ use strum::{EnumString, VariantNames};
 
 use crate::format::Format;
 
-/// The options of an import. One that is not given leaves its question open, and a message asks it.
+/// The options of an import. If an unset option matters for a file, a message suggests setting it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// The format; by default that of the file name.
+    /// Overrides the format that the file name implies.
     pub format: Option<Format>,
     /// Label of the encoding, for a file without a byte-order mark.
     pub charset: Option<String>,
-    /// The documents to read, from 1; later ones override earlier ones.
+    /// Numbers of the documents to read, starting at 1; later ones override earlier ones.
     pub documents: Vec<NonZeroUsize>,
     /// Makes the whole file the value of this key.
     pub key: Option<ConfigKey>,
     /// Joins nested names, and Consul folders, with this separator.
     pub flatten: Option<String>,
-    /// What flattening does with arrays.
     pub arrays: Arrays,
     /// The Consul folder to read; by default the one that holds all keys.
     pub prefix: Option<String>,
-    /// Which value of a repeated name counts.
+    /// Which value to keep when a name is repeated.
     pub duplicates: Option<Duplicates>,
-    /// What `1.10` is.
+    /// How to read ambiguous numbers such as `1.10`.
     pub numbers: Option<Numbers>,
-    /// What `yes` and `off` are in YAML.
+    /// How to read `yes`, `no`, `on` and `off` in YAML.
     pub booleans: Option<Booleans>,
     /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
     pub quotes: Option<Quotes>,
-    /// What happens to values that look like credentials.
+    /// Whether to import or skip values that look like credentials.
     pub credentials: Option<Credentials>,
 }
 
-/// What flattening does with arrays.
+/// How flattening treats arrays.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Arrays {
-    /// An array is one value.
+    /// Keep each array as one value.
     #[default]
     Keep,
     /// `routes[0].id`, as in Spring.
@@ -50,33 +49,31 @@ pub enum Arrays {
     Index,
 }
 
-/// Which value of a repeated name counts.
+/// Which value to keep when a name is repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Duplicates {
-    /// The first.
     First,
-    /// The last.
     Last,
 }
 
-/// What a number is whose spelling would change.
+/// How to read a number whose canonical form differs from its spelling, such as `1.10`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Numbers {
-    /// Text, as written.
+    /// As text, exactly as written.
     Text,
-    /// The number, unless it would be rounded.
+    /// As a number, unless that would round it.
     Number,
 }
 
-/// What `yes`, `no`, `on` and `off` are in YAML.
+/// How to read `yes`, `no`, `on` and `off` in YAML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Booleans {
-    /// Text, as in YAML 1.2.
+    /// As text, as in YAML 1.2.
     Text,
-    /// Booleans, as in YAML 1.1.
+    /// As booleans, as in YAML 1.1.
     Boolean,
 }
 
@@ -84,24 +81,24 @@ pub enum Booleans {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Quotes {
-    /// They are, as in Python's INI and in Docker.
+    /// Keep them in the value, as Python's INI parser and Docker do.
     Keep,
-    /// They are not, as in PHP's INI and in dotenv libraries.
+    /// Remove them, as PHP's INI parser and dotenv libraries do.
     Strip,
 }
 
-/// What happens to values that look like credentials.
+/// How to treat values that look like credentials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Credentials {
-    /// They are imported.
+    /// Import them.
     Allow,
-    /// Their keys are left out.
+    /// Omit their keys.
     Skip,
 }
 
 impl Options {
-    /// Sets the option `name`, or says what its value must be.
+    /// Sets the option `name` from its text form. The error says what the value must be.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
         match name {
             "format" => self.format = Some(parse_choice(value)?),

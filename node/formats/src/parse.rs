@@ -1,4 +1,5 @@
-//! From the bytes of one file to named values: encoding, format, documents and flattening.
+//! Parses one file into named values for the importer. It decodes the bytes, detects the format, selects and merges
+//! documents, and flattens nested names.
 
 use std::borrow::Cow;
 
@@ -18,15 +19,15 @@ use crate::tree::{Members, Node, Value};
 /// A file to import.
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'a> {
-    /// Its name or path, for the format and for messages.
+    /// The file's name or path, used to detect the format and in messages.
     pub name: &'a str,
-    /// Its content.
     pub bytes: &'a [u8],
-    /// For an entry of a directory or a `ConfigMap`: the key that it becomes whole, unless a format is given.
+    /// For an entry of a directory or a `ConfigMap`: the key that gets the whole file as its value, unless a format is
+    /// given.
     pub key: Option<&'a str>,
 }
 
-/// The format that `source` was read in, and what becomes its keys.
+/// Returns the format that `source` was parsed as, and the members that become its keys.
 pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<(Format, Members), Message> {
     if source.bytes.len() > limits::FILE_BYTES {
         return Err(Message::error(format!(
@@ -76,7 +77,7 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
     Ok((format, Flattening { separator, arrays }.flatten(members, report)))
 }
 
-/// The whole file as one member.
+/// Returns the whole file, unparsed, as one member.
 fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let name = options.key.as_ref().map(ConfigKey::as_str).or(source.key);
     let name = name.or_else(|| Some(base_name(source.name)).filter(|name| !matches!(*name, "" | "-")));
@@ -113,7 +114,7 @@ fn decode_or_report<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b
     })
 }
 
-/// The text of a file, with LF for line ends.
+/// Decodes a file and normalizes its line endings to LF.
 fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
     let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
     let text = decode_or_report(bytes, options.charset.as_deref().or(guessed))?;
@@ -133,7 +134,7 @@ fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &m
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// The format of a file whose name does not tell, where its content leaves no doubt.
+/// Detects the format from unambiguous content, for a file whose name does not imply one.
 fn sniff_format(text: &str) -> Result<Format, Message> {
     let start = text.trim_start();
     if start.starts_with('{') || (start.starts_with(['[', '/']) && syntax::parse_json(text).is_ok()) {
@@ -164,7 +165,7 @@ fn parse_documents(text: &str, format: Format, options: &Options, report: &mut R
     documents.map_err(|error| Message::from(error).suggest_raw())
 }
 
-/// The only document, or the chosen ones merged.
+/// Returns the only document, or merges those that the `document` option selects.
 fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report) -> Result<Option<Node>, Message> {
     let mut numbers: Vec<usize> = options.documents.iter().map(|number| number.get()).collect();
     let count = documents.len();
@@ -210,7 +211,7 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
     Ok(merged)
 }
 
-/// Recognises Consul exports and Kubernetes manifests, whose own members nobody wants as keys.
+/// Recognises Consul exports and Kubernetes manifests, whose top-level members are not meant as keys.
 fn refine_format(format: Format, document: &Node, options: &Options) -> Format {
     if options.key.is_some() || !matches!(format, Format::Json | Format::Yaml) {
         format

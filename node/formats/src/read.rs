@@ -1,4 +1,4 @@
-//! One reader for each format, from text to documents.
+//! One reader per format. Each turns text, or an already parsed document, into the common `Node` tree.
 
 pub(crate) mod config_map;
 pub(crate) mod consul;

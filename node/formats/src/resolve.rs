@@ -1,4 +1,5 @@
-//! From a parsed document to values: settles duplicates and spellings, and reports what is lost.
+//! Converts a parsed document to config values. It resolves duplicate names and ambiguous scalars, and reports anything
+//! that is lost.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use crate::message::{Message, Report, excerpt};
 use crate::options::{Booleans, Duplicates, Numbers, Options};
 use crate::tree::{Members, Node, Number, Spelling, Value};
 
-/// Leaves one member of each name, at every level.
+/// Keeps one member of each name, at every level.
 pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Report) {
     if let Value::List(items) = &mut node.value {
         for item in items {
@@ -32,7 +33,8 @@ pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Repor
     }
 }
 
-/// Whether a second value of `name` replaces the different one at `earlier`.
+/// Returns `true` if a later, different value of `name` replaces the one at `earlier`. Reports an error if the
+/// `duplicates` option is unset.
 pub(crate) fn should_replace_duplicate(
     name: &str,
     line: usize,
@@ -49,7 +51,7 @@ pub(crate) fn should_replace_duplicate(
     options.duplicates == Some(Duplicates::Last)
 }
 
-/// Merges a later document into `base`: objects by member, and everything else is replaced.
+/// Merges a later document into `base`. Objects merge by member; any other value is replaced.
 pub(crate) fn merge(base: &mut Node, later: Node) {
     match (&mut base.value, later.value) {
         (Value::Map(members), Value::Map(overrides)) => {
@@ -66,8 +68,8 @@ pub(crate) fn merge(base: &mut Node, later: Node) {
     }
 }
 
-/// Says that member order is lost, if it is not the sorted one. It is a warning where names are patterns, which are often
-/// matched in order.
+/// Reports that member order is lost, unless the members are already sorted. This is a warning instead of a note if
+/// names look like patterns, which are often matched in order.
 pub(crate) fn check_order(document: &Node) -> Option<Message> {
     let is_pattern = |name: &str| name.contains('*') || name.starts_with(['/', '^']);
     let text = "member order is not kept: members are sorted by name";
@@ -80,7 +82,7 @@ pub(crate) fn check_order(document: &Node) -> Option<Message> {
     Some(message.suggest_raw())
 }
 
-/// The line of the first member that is out of order in an object with a name that `matters`.
+/// Returns the line of the first out-of-order member in an object that has a name for which `matters` is true.
 fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> {
     if let Value::List(items) = &node.value {
         return items.iter().find_map(|item| first_unsorted(item, matters));
@@ -95,10 +97,10 @@ fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> 
         .or_else(|| members.iter().find_map(|(_, member)| first_unsorted(member, matters)))
 }
 
-/// Makes the value of one key.
+/// Converts the parsed node of one key to a `ConfigValue`.
 pub(crate) struct Resolver<'a> {
     pub(crate) key: &'a str,
-    /// Whether messages may quote the value.
+    /// If true, messages must not quote the value.
     pub(crate) is_secret: bool,
     pub(crate) options: &'a Options,
     pub(crate) report: &'a mut Report,

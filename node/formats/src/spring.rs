@@ -1,7 +1,8 @@
-//! The property sources of a Spring application, from the keys of its namespaces.
+//! Builds the property sources of a Spring application from the keys of its namespaces, for the node's Spring Cloud
+//! Config route.
 //!
-//! Spring merges sources by property, and Confman inherits by key. The difference must neither defeat `final` nor reveal a
-//! value that the caller's effective views hide.
+//! Spring merges sources by property, whereas Confman inherits by key. The difference must neither defeat `final` nor
+//! reveal a value that the caller's effective views hide.
 
 mod files;
 mod flatten;
@@ -29,28 +30,26 @@ use self::name::PropertyName;
 /// A namespace and its own keys.
 #[derive(Clone, Debug)]
 pub struct Layer {
-    /// Its path.
     pub namespace: NamespacePath,
-    /// The profile that it stands for, as the client spells it.
+    /// The profile that the namespace represents, as the client spells it.
     pub profile: Option<String>,
-    /// Its keys, in order.
+    /// The namespace's own keys, in order.
     pub keys: Vec<Key>,
 }
 
-/// A live key.
+/// A live key of a [`Layer`].
 #[derive(Clone, Debug)]
 pub struct Key {
-    /// Its name.
     pub name: ConfigKey,
-    /// Its value, not sealed.
+    /// The value, already decrypted.
     pub value: ConfigValue,
-    /// Whether descendants cannot override it.
+    /// If true, descendants cannot override the key.
     pub is_final: bool,
-    /// Whether the caller could also read it through an effective view.
+    /// Whether the caller could also read the key through an effective view.
     pub is_visible: bool,
 }
 
-/// Why there are no sources. No message has a part of a value in it.
+/// Why the property sources cannot be built. No message contains any part of a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SpringError {
     /// Spring would merge in a value that the caller may not read.
@@ -59,26 +58,25 @@ pub enum SpringError {
          grant the viewer role on {namespace}, or import with --flatten . --arrays brackets"
     )]
     Hidden {
-        /// Where the overridden key is.
+        /// The namespace of the overridden key.
         namespace: NamespacePath,
-        /// The key.
         key: ConfigKey,
     },
-    /// A stored file cannot be read.
+    /// A stored Spring file cannot be parsed.
     #[error("line {line} of {path} is not valid Spring configuration; correct the file, or rename the key")]
     Malformed {
-        /// The path of the key.
+        /// The full path of the key that holds the file.
         path: String,
-        /// The line, from 1.
+        /// Line number, starting at 1.
         line: usize,
     },
-    /// The answer would be too large.
+    /// The response would be too large.
     #[error("the application has too many properties for one answer; move other keys out of its namespaces")]
     TooLarge,
 }
 
 impl SpringError {
-    /// The answer to the read.
+    /// Converts the error to an HTTP problem.
     pub fn problem(&self) -> Problem {
         let problem = |kind| Problem::new(kind, self.to_string());
         match self {
@@ -102,7 +100,7 @@ struct PropertyGroup<'l> {
     properties: Properties,
 }
 
-/// The sources for `target`. Both `layers` and the result have the highest precedence first.
+/// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
 pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<SpringPropertySource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = Vec::<PropertyGroup<'_>>::new();
@@ -134,7 +132,8 @@ pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<S
     Ok(sources)
 }
 
-/// Keys before files. Keys in reverse order, so that `server.port` takes precedence over the `port` in `server`.
+/// Returns a layer's property groups, highest precedence first. Keys come before files, and in reverse order, so that
+/// `server.port` overrides the `port` in `server`.
 fn layer_groups<'l>(
     layer: &'l Layer,
     target: &SpringTarget,
@@ -157,7 +156,7 @@ fn layer_groups<'l>(
         };
         let to_error = |error| match error {
             FlattenError::TooLarge => SpringError::TooLarge,
-            // Not even a line number of what the caller may not read.
+            // Do not reveal even a line number of a value that the caller may not read.
             FlattenError::Line(_) if !key.is_visible => hidden_error(layer, key),
             FlattenError::Line(line) => SpringError::Malformed {
                 path: layer.namespace.join(&key.name),
@@ -181,7 +180,8 @@ fn layer_groups<'l>(
     Ok(groups)
 }
 
-/// Removes what would override a final key. Ordering the sources would not do: the client reorders them.
+/// Removes the properties that would override a final key. Ordering the sources is not enough, because the client
+/// reorders them.
 fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
     let layers: BTreeSet<_> = groups.iter().map(|group| &group.layer.namespace).collect();
     // Ancestors sort first, so the highest final key wins.
@@ -235,8 +235,9 @@ fn hidden_error(layer: &Layer, key: &Key) -> SpringError {
     }
 }
 
-/// The client gives names a meaning. A source with `-PROFILE` in its name outranks the application's local files. It also asks
-/// for `default` before it knows its profiles, and a source of that answer replaces a later one of the same name.
+/// Names a property source. The name matters to the Spring client: a source with `-PROFILE` in its name outranks the
+/// application's local files. The client also requests `default` before it knows its profiles, and a source from that
+/// response replaces a later one of the same name.
 fn source_name(group: &PropertyGroup<'_>, target: &SpringTarget) -> String {
     let namespace = &group.layer.namespace;
     let origin = match group.document {

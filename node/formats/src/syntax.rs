@@ -1,4 +1,5 @@
-//! The parsers of JSON, YAML and TOML, and their errors in one form.
+//! Wraps the JSON, YAML and TOML parsers with size limits and a common error type. Used by the import readers and by
+//! `check_syntax`.
 
 use std::collections::BTreeSet;
 
@@ -16,9 +17,9 @@ use crate::lines::LineIndex;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct SyntaxError {
-    /// The line, from 1.
+    /// Line number, starting at 1.
     pub line: usize,
-    /// What is wrong. It may quote a few characters of the text.
+    /// The parser's message, which may quote a few characters of the text.
     pub message: String,
 }
 
@@ -46,9 +47,9 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     }
 }
 
-/// Parses `text`, and refuses a key that a mapping has twice, as YAML does.
+/// Parses `text`, and rejects duplicate mapping keys, as YAML requires.
 fn check_yaml(text: &str) -> Result<(), SyntaxError> {
-    // For each open collection, if it is a mapping: its keys, and whether a key comes next.
+    // One entry per open collection. For a mapping: its keys so far, and whether a key comes next.
     let mut open: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
     for event in yaml_events(text) {
         let (event, span) = event?;
@@ -74,7 +75,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-/// The value of JSON with comments and trailing commas; none if there are only comments.
+/// Parses JSON with comments and trailing commas. Returns `None` if there are only comments.
 pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
     check_json_size(text)?;
     let options = ParseOptions {
@@ -107,10 +108,10 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
 /// Counts the values before the parser builds a tree, which can take 100 times the size of the text.
 fn check_json_size(text: &str) -> Result<(), SyntaxError> {
     let (mut scanner, mut values) = (Scanner::new(text, &ScannerOptions::default()), 0_usize);
-    // The parser reports what the scanner cannot read.
+    // Scan errors are left for the parser to report.
     while let Ok(Some(token)) = scanner.scan() {
         match token {
-            // The string before it was a name.
+            // The preceding string was a member name, not a value.
             Token::Colon => values = values.saturating_sub(1),
             Token::CloseBrace | Token::CloseBracket | Token::Comma | Token::CommentLine(_) | Token::CommentBlock(_) => {
             }
@@ -130,7 +131,7 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-/// The events of a YAML stream. Stop at the first error.
+/// Returns the events of a YAML stream. The caller must stop at the first error.
 pub(crate) fn yaml_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);

@@ -1,9 +1,10 @@
-//! A parsed document of any format, with lines, member order, duplicates and the spelling of numbers.
+//! The common tree that every format is parsed into. It preserves line numbers, member order, duplicates and the
+//! spelling of numbers.
 
 use crate::limits;
 use crate::syntax::SyntaxError;
 
-/// A value and its line: that of its name if it has one, 0 for a whole file.
+/// A value and its line number: the line of its name if it has one, or 0 for a whole file.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) line: usize,
@@ -18,7 +19,7 @@ pub(crate) enum Value {
     Bool(bool),
     Number(Box<Number>),
     Text(String),
-    /// Text in YAML 1.2, and this boolean in YAML 1.1.
+    /// `yes`, `no`, `on` or `off`: text in YAML 1.2, but this boolean in YAML 1.1.
     YamlBool(String, bool),
     /// A TOML date or time.
     Date(String),
@@ -30,21 +31,21 @@ pub(crate) enum Value {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Number {
     pub(crate) written: String,
-    /// Its value as JSON; none for infinity and the like.
+    /// The number as JSON text; `None` for infinity, NaN and other numbers that cannot be converted.
     pub(crate) json: Option<String>,
     pub(crate) spelling: Spelling,
 }
 
-/// What it means if a number is not written in its canonical form.
+/// How to interpret a number that is not written in canonical form.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Spelling {
-    /// Nothing: `1_000` in TOML.
+    /// The spelling carries no meaning: `1_000` in TOML.
     Irrelevant,
-    /// It is most likely meant as a number: `1.0`.
+    /// Most likely meant as a number: `1.0`.
     Number,
-    /// It is as likely meant as text: `1.10` and `0755` in YAML.
+    /// Equally likely meant as text: `1.10` and `0755` in YAML.
     Ambiguous,
-    /// It is text in YAML 1.2: `1_000`.
+    /// Text in YAML 1.2: `1_000`.
     Text,
 }
 
@@ -76,7 +77,7 @@ impl Value {
         }))
     }
 
-    /// Text, or bytes if they are not text.
+    /// Returns `Text` for UTF-8 without NUL bytes, and `Bytes` otherwise.
     pub(crate) fn from_bytes(bytes: Vec<u8>) -> Self {
         if bytes.contains(&0) {
             return Self::Bytes(bytes);
@@ -84,7 +85,7 @@ impl Value {
         String::from_utf8(bytes).map_or_else(|error| Self::Bytes(error.into_bytes()), Self::Text)
     }
 
-    /// A scalar as it is written.
+    /// Returns a scalar's text as written, or `None` for bytes and collections.
     pub(crate) fn scalar_text(&self) -> Option<&str> {
         match self {
             Self::Null => Some(""),
@@ -96,12 +97,12 @@ impl Value {
     }
 }
 
-/// Counts the values of a file against the limits.
+/// Enforces the limits on a file's nesting depth and number of values.
 #[derive(Default)]
 pub(crate) struct Budget(usize);
 
 impl Budget {
-    /// One more value, inside `depth` others.
+    /// Counts one more value at `depth`, and fails if that exceeds a limit.
     pub(crate) fn count_value(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
         self.0 += 1;
         let message = if depth > limits::DEPTH {

@@ -1,4 +1,4 @@
-//! One JSON value from a file or a command line.
+//! Parses a single JSON value from a file or a command line, rejecting input that would be stored inexactly.
 
 use confman_core::value::{ConfigValue, canonical_json_text};
 
@@ -9,16 +9,15 @@ use crate::resolve::{Resolver, check_order, deduplicate};
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Value};
 
-/// Why a text is not one JSON value.
+/// Why a text cannot be used as one JSON value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JsonError {
-    /// It does not parse.
     Syntax(SyntaxError),
-    /// It parses, and would not be stored as it is: a duplicate member, or a number that would be rounded.
+    /// The text parses, but cannot be stored exactly: it has a duplicate member, or a number that would be rounded.
     Lossy(String),
 }
 
-/// The value of JSON with comments and trailing commas, and warnings about what it does not keep.
+/// Parses JSON with comments and trailing commas. Returns the value, and warnings about anything that is not kept.
 pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> {
     let document = json::read(text).and_then(|it| it.ok_or_else(|| SyntaxError::new(1, "there is no JSON value")));
     let mut document = document.map_err(JsonError::Syntax)?;
@@ -44,7 +43,8 @@ pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> 
     }
 }
 
-/// An import keeps a number that would be rounded as text. Inside one JSON value that would change its type.
+/// Rejects numbers that would be rounded. An import keeps them as text, but inside a JSON value that would change their
+/// type.
 fn check_numbers(node: &Node) -> Result<(), JsonError> {
     if let Value::Number(number) = &node.value {
         canonical_json_text(&number.written).map_err(|error| JsonError::Lossy(error.to_string()))?;

@@ -15,10 +15,9 @@ use confman_core::value::ConfigValue;
 use self::dotenv::Dialect;
 pub use crate::compat::write::*;
 
-/// One key and its value.
 pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
 
-/// Why a format cannot render a key. No message has a part of the value in it.
+/// Why a format cannot render a key. No message contains any part of the value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
     /// Two keys would get the same name.
@@ -28,43 +27,32 @@ pub enum RenderError {
         first: ConfigKey,
         /// The key that is left out.
         second: ConfigKey,
-        /// The name.
         name: String,
     },
-    /// The name means something else to a shell.
+    /// The name is a variable that shells reserve.
     #[error("the key {key} would be named {name}, which a shell keeps for itself")]
-    ReservedName {
-        /// The key.
-        key: ConfigKey,
-        /// The name.
-        name: String,
-    },
+    ReservedName { key: ConfigKey, name: String },
     /// The value has a zero byte, which an environment cannot hold.
     #[error("the value of {key} has a zero byte, which an environment cannot hold")]
-    ZeroByte {
-        /// The key.
-        key: ConfigKey,
-    },
-    /// The format has no name for the key.
+    ZeroByte { key: ConfigKey },
+    /// The key cannot be turned into a valid name in this format.
     #[error("the key {key} {reason}")]
     InvalidName {
-        /// The key.
         key: ConfigKey,
-        /// The rest of the sentence.
+        /// Completes the error message after the key.
         reason: &'static str,
     },
-    /// The readers of the format would not get the value back.
+    /// Parsers of the format would read back a different value.
     #[error("the value of {key} {reason}")]
     InvalidValue {
-        /// The key.
         key: ConfigKey,
-        /// The rest of the sentence.
+        /// Completes the error message after the key.
         reason: &'static str,
     },
 }
 
 impl RenderError {
-    /// The key that is left out.
+    /// Returns the key that is omitted.
     pub fn key(&self) -> &ConfigKey {
         match self {
             Self::SameName { second: key, .. }
@@ -75,7 +63,7 @@ impl RenderError {
         }
     }
 
-    /// The answer to a read of the whole view: 406, with the key in `field`.
+    /// Converts the error to the response for a read of the whole view: 406, with the key in `field`.
     pub fn problem(&self) -> Problem {
         let detail = format!("{self}; add partial=true to get the other keys");
         Problem::new(ProblemType::NotAcceptable, detail)
@@ -84,17 +72,17 @@ impl RenderError {
     }
 }
 
-/// What a format made of some entries.
+/// The output of a format, and the entries that it could not render.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RenderOutput<T> {
-    /// Every entry that it can render.
+    /// Contains every entry that the format can render.
     pub output: T,
-    /// The others.
+    /// One error for each omitted entry.
     pub omitted: Vec<RenderError>,
 }
 
 impl<T> RenderOutput<T> {
-    /// The output, unless an entry is missing from it.
+    /// Returns the output, or the first error if any entry was omitted.
     pub fn complete(self) -> Result<T, RenderError> {
         self.omitted.into_iter().next().map_or(Ok(self.output), Err)
     }
@@ -102,8 +90,8 @@ impl<T> RenderOutput<T> {
 
 /// The formats that cannot render every key and value. JSON, YAML and properties can.
 ///
-/// A name has all the ASCII letters and digits of its key, in order, and no others; and where the key begins with a letter, it
-/// begins as the key does up to the first other character. The search for collisions relies on both.
+/// The search for name collisions relies on two invariants. A name has exactly the ASCII letters and digits of its key,
+/// in order. If the key begins with a letter, the name has the same prefix up to the first other character.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Layout {
     /// One file per key, in a `ConfigMap`.
@@ -113,7 +101,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// The name of the file or variable of `key`.
+    /// Returns the file or variable name for `key`.
     pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
         match self {
             Self::Files => files::name(key),
@@ -131,7 +119,7 @@ impl Layout {
         }
     }
 
-    /// Gives each entry its name, in the order given. Of keys that collide, the first gets it.
+    /// Assigns each entry its name, in the order given. If keys collide, the first gets the name.
     fn assign_names<'e>(
         self,
         entries: impl IntoIterator<Item = Entry<'e>>,
@@ -152,13 +140,13 @@ impl Layout {
     }
 }
 
-/// The value in a flat format: text and references as they are, bytes and what is sealed in base64, everything else as
-/// compact JSON.
+/// Renders a value for a flat format: text and secret references verbatim, binary and encrypted values in base64, and
+/// everything else as compact JSON.
 pub fn to_flat_text(value: &ConfigValue) -> String {
     value.json_string().map_or_else(|| value.to_json_text(), Into::into)
 }
 
-/// `key` with .NET's `:` as `__`, and each `[index]` of Spring as a segment after `separator`.
+/// Replaces .NET's `:` in `key` by `__`, and turns each Spring `[index]` into a segment after `separator`.
 fn normalize_separators(key: &str, separator: char) -> String {
     let (mut name, mut rest) = (String::new(), key);
     while let Some((before, after)) = rest.split_once('[')

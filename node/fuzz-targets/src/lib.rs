@@ -1,4 +1,4 @@
-//! One function for each target: takes any bytes, and panics if a promise of the parser is broken.
+//! The fuzz targets. Each takes arbitrary bytes and panics if an invariant of its parser is violated.
 
 #![expect(clippy::missing_panics_doc, reason = "a panic is how a target reports a bug")]
 
@@ -18,10 +18,9 @@ use confman_formats::options::{Credentials, Duplicates, Numbers, Options};
 use confman_formats::{Format, Source, import};
 use confman_schema::{CompiledSchema, NamespaceObject, SchemaSet, SchemaValue};
 
-/// A target: its name and its body.
+/// A fuzz target's name and function.
 pub type Target = (&'static str, fn(&[u8]));
 
-/// Every target.
 pub const ALL: &[Target] = &[
     ("audit_line", audit_line),
     ("body", body),
@@ -40,7 +39,7 @@ fn text(bytes: &[u8]) -> &str {
     std::str::from_utf8(bytes).unwrap_or_default()
 }
 
-/// A path is one thing to every reader: what is parsed has the text it was parsed from, and no part of it is empty or dots.
+/// Checks that paths and keys round-trip unchanged, and that no path segment is empty, `.` or `..`.
 pub fn path(bytes: &[u8]) {
     let text = text(bytes);
     if let Ok(path) = NamespacePath::parse(text) {
@@ -62,7 +61,7 @@ pub fn path(bytes: &[u8]) {
     assert!(error.is_none_or(|problem| problem.field.is_some() && problem.limit.is_some()));
 }
 
-/// A value that is accepted has one canonical form, which is accepted again as the same value, and a form in YAML.
+/// Checks that an accepted value has a stable canonical form, round-trips through it, and converts to YAML.
 pub fn body(bytes: &[u8]) {
     let text = text(bytes);
     let Ok(canonical) = canonical_json_text(text) else {
@@ -80,7 +79,8 @@ pub fn body(bytes: &[u8]) {
     }
 }
 
-/// A file in every format: it gives keys or a message, and if it is UTF-8, a byte-order mark or UTF-16 changes nothing.
+/// Imports the input in every format. Each import must yield keys or a message, and re-encoding UTF-8 input as UTF-16
+/// with a byte-order mark must not change the result.
 pub fn file(bytes: &[u8]) {
     use Format::{Dotenv, Ini, Json, Properties, Toml, Yaml};
     let plain = Some(text(bytes)).filter(|text| !text.is_empty() && !text.contains(['\0', '\u{feff}']));
@@ -115,7 +115,8 @@ pub fn file(bytes: &[u8]) {
     }
 }
 
-/// Two values, split at the first zero byte: the diff is bounded, empty only for equal ones, and masked tells nothing.
+/// Diffs two values, split at the first zero byte. The diff must be bounded, be empty only for equal values, and reveal
+/// nothing when masked.
 pub fn diff(bytes: &[u8]) {
     let split = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
     let (before, after) = bytes.split_at(split);
@@ -132,7 +133,7 @@ pub fn diff(bytes: &[u8]) {
     assert!(masked.entries.len() <= 1 && masked.entries.iter().all(is_redacted));
 }
 
-/// A cursor names a place only to the query it is bound to.
+/// Checks that a cursor round-trips, and is valid only for the query that it was issued for.
 pub fn cursor(bytes: &[u8]) {
     const QUERY: &str = "fingerprint1";
     let text = text(bytes);
@@ -144,7 +145,7 @@ pub fn cursor(bytes: &[u8]) {
     assert_eq!(cursor_form::decode(&written, QUERY).as_deref(), Some(text));
 }
 
-/// A key of the right form is short, visible ASCII and has room for its randomness.
+/// Checks that a well-formed API key is visible ASCII and long enough to hold its random part.
 pub fn token(bytes: &[u8]) {
     let text = text(bytes);
     if key_form::is_well_formed(text) {
@@ -153,7 +154,7 @@ pub fn token(bytes: &[u8]) {
     }
 }
 
-/// A key that is accepted is named by its bare and by its quoted form.
+/// Checks that an accepted idempotency key parses the same in its bare and quoted forms.
 pub fn idempotency_key(bytes: &[u8]) {
     if let Ok(key) = IdempotencyKey::parse_header(text(bytes)) {
         let escaped = key.as_str().replace('\\', "\\\\").replace('"', "\\\"");
@@ -165,7 +166,7 @@ pub fn idempotency_key(bytes: &[u8]) {
     }
 }
 
-/// A URL that is accepted can be taken apart, and its parts are those of its text.
+/// Checks that the components of an accepted webhook URL are consistent with its text.
 pub fn webhook_url(bytes: &[u8]) {
     let text = text(bytes);
     if let Ok(url) = WebhookUrl::parse(text) {
@@ -177,7 +178,7 @@ pub fn webhook_url(bytes: &[u8]) {
     }
 }
 
-/// An event that is read is written as the same event, and has a hash.
+/// Checks that a parsed audit event round-trips through JSON and has a deterministic hash.
 pub fn audit_line(bytes: &[u8]) {
     if let Ok(event) = serde_json::from_slice::<AuditEvent>(bytes) {
         let line = serde_json::to_string(&event).expect("an event serialises");
@@ -186,7 +187,7 @@ pub fn audit_line(bytes: &[u8]) {
     }
 }
 
-/// A command that is read is written as the same command.
+/// Checks that a parsed command round-trips through JSON.
 pub fn command(bytes: &[u8]) {
     if let Ok(command) = serde_json::from_slice::<Command>(bytes) {
         let line = serde_json::to_string(&command).expect("a command serialises");
@@ -194,8 +195,10 @@ pub fn command(bytes: &[u8]) {
     }
 }
 
-/// A schema, a value of a key, what becomes of it, and the value of another key, split at zero bytes: a schema that is
-/// accepted is the same one in its canonical form, and a refused one is refused at a place that it has.
+/// Compiles a schema and validates a change against it. The input has four parts, split at zero bytes: the schema, a
+/// key's old value, its new value, and another key's value.
+///
+/// An accepted schema must compile the same from its canonical form. A rejection must point into the schema.
 pub fn schema(bytes: &[u8]) {
     let mut parts = bytes.split(|byte| *byte == 0).map(text);
     let source = parts.next().unwrap_or_default();
@@ -236,8 +239,8 @@ pub fn schema(bytes: &[u8]) {
     );
 }
 
-/// What is judged is bounded, hides what must be hidden, is true of the state after the change, and where keys are judged
-/// alone the same beside other keys.
+/// Checks that violations are bounded, do not expose hidden values, and match the state after the change. For a
+/// property-only schema, other keys must not affect the result.
 fn check_violations(
     schemas: &SchemaSet,
     key: &ConfigKey,
@@ -259,7 +262,7 @@ fn check_violations(
         let inside = |violation: &Violation| violation.pointer.starts_with("/a/");
         assert!(!rules.is_hidden() || !list.iter().any(inside));
     }
-    // Such rules look at the change, not at the state.
+    // The immutable and deprecated rules apply to a change, not to the resulting state.
     let has_only_state_rules = !rules.immutable && rules.deprecated.is_none();
     if has_only_state_rules && remaining.len() <= MAX_VIOLATIONS {
         assert!(found.iter().all(|violation| remaining.contains(violation)));

@@ -1,4 +1,5 @@
-//! The fuzz targets over their committed corpora, and over mutations of them. `node/fuzz/run` goes on from here.
+//! Runs the fuzz targets over their committed corpora and over random mutations of them. `node/fuzz/run` fuzzes
+//! further.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,14 +9,14 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, TestRunner};
 
-/// Mutated inputs of each target.
+/// Number of mutated inputs per target.
 const MUTATED_INPUTS: u32 = 2_000;
 
 fn fuzz_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")
 }
 
-/// The committed inputs of a target.
+/// Reads the committed inputs of the target `name`.
 fn corpus(name: &str) -> Vec<Vec<u8>> {
     let directory = fuzz_dir().join("corpus").join(name);
     let files = std::fs::read_dir(&directory).expect("each target has a corpus");
@@ -26,7 +27,7 @@ fn corpus(name: &str) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// One change of an input.
+/// One random edit of an input.
 #[derive(Clone, Debug)]
 enum Mutation {
     Overwrite(Index, u8),

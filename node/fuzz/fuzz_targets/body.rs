@@ -1,4 +1,4 @@
-//! Feeds `targets::body` with what the fuzzer makes up.
+//! libFuzzer entry point for `targets::body`.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| confman_fuzz::targets::body(bytes));

@@ -4,7 +4,7 @@
 
 pub use confman_fuzz_targets as targets;
 
-// Paths of 0.1.0.
+// Import paths of release 0.1.0, kept for compatibility.
 #[doc(hidden)]
 pub mod subjects {
     pub use confman_api::{cursor as cursor_form, key_form, target, yaml};

@@ -1,5 +1,4 @@
-//! An issuer under the control of a test: a real https server that signs tokens, rotates its keys, goes away, answers
-//! rubbish, or is slow.
+//! A mock OIDC issuer for tests: a real HTTPS server that signs tokens, rotates its keys and simulates failures.
 
 #![expect(clippy::missing_panics_doc, reason = "test support: a panic is how a test fails")]
 
@@ -33,7 +32,7 @@ enum Key {
 }
 
 impl Signer {
-    /// A new key for the JWS `algorithm`. The RSA key is always the same: making one takes long.
+    /// Generates a key for the JWS `algorithm`. The RSA key is a fixture, because generating one is slow.
     pub fn new(algorithm: &'static str, id: &str) -> Self {
         let random = SystemRandom::new();
         let ecdsa = |scheme| {
@@ -75,7 +74,7 @@ impl Signer {
         Self::new("RS256", id)
     }
 
-    /// As a JWKS has it.
+    /// Returns the public key as a JWK.
     pub fn jwk(&self) -> Value {
         let (id, encode) = (&self.id, |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes));
         match &*self.key {
@@ -95,13 +94,13 @@ impl Signer {
         }
     }
 
-    /// A signed token with the header that belongs to the key.
+    /// Signs `claims` with a header that names this key and its algorithm.
     pub fn token(&self, claims: &Value) -> String {
         let header = json!({"alg": self.algorithm, "kid": self.id, "typ": "JWT"});
         self.sign(&header.to_string(), &claims.to_string())
     }
 
-    /// Signs whatever header and claims are given.
+    /// Signs an arbitrary header and claims, which need not be valid.
     pub fn sign(&self, header: &str, claims: &str) -> String {
         let message = format!("{}.{}", URL_SAFE_NO_PAD.encode(header), URL_SAFE_NO_PAD.encode(claims));
         let random = SystemRandom::new();
@@ -122,21 +121,21 @@ impl Signer {
     }
 }
 
-/// How the server behaves.
+/// How the mock issuer responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behavior {
     Serving,
-    /// Hangs up.
+    /// Closes the connection immediately.
     Disconnect,
-    /// Answers 200 and nonsense.
+    /// Responds with status 200 and a body that is not JSON.
     InvalidJson,
-    /// Takes a connection and never answers.
+    /// Accepts the connection and never responds.
     Hang,
-    /// Its discovery document speaks for somebody else.
+    /// Serves a discovery document that names a different issuer.
     WrongIssuer,
-    /// Answers more than anybody should read.
+    /// Responds with a 1 MiB body.
     OversizedBody,
-    /// Answers 302.
+    /// Responds with status 302.
     Redirecting,
 }
 
@@ -154,7 +153,7 @@ struct State {
 }
 
 impl Server {
-    /// A second name in its certificate, for tests with a proxy that resolves it.
+    /// A second name in the server's certificate, for tests with a proxy that resolves it.
     pub const NAME: &str = "issuer.test";
 
     pub async fn start(signers: &[&Signer]) -> Self {
@@ -202,7 +201,6 @@ impl Server {
         self.state.lock().behavior = behavior;
     }
 
-    /// How often its keys were asked for.
     pub fn jwks_request_count(&self) -> usize {
         self.state.lock().jwks_requests
     }
@@ -212,7 +210,7 @@ impl Server {
         self.state.lock().last_request.clone()
     }
 
-    /// Settings that trust it.
+    /// Returns issuer settings that trust this server.
     pub fn settings(&self) -> Issuer {
         Issuer {
             realm: "corp".to_owned(),
@@ -229,7 +227,7 @@ impl Server {
         }
     }
 
-    /// Claims of a good token.
+    /// Returns the claims of a valid token.
     pub fn claims(&self) -> Value {
         let now = UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
         json!({"iss": self.url(), "aud": "confman", "sub": "ada", "groups": ["team-a"], "iat": now, "exp": now + 600})
@@ -268,14 +266,14 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<St
                 "HTTP/1.1 {status}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
                 body.len()
             );
-            // Whoever has heard enough hangs up.
+            // The client may already have disconnected.
             let _ = stream.write_all(format!("{head}{body}").as_bytes()).await;
             let _ = stream.shutdown().await;
         });
     }
 }
 
-/// None: never.
+/// Returns the response body, or `None` if the server should never respond.
 fn response_body(request: &str, local: SocketAddr, state: &Mutex<State>) -> Option<String> {
     let mut state = state.lock();
     request.clone_into(&mut state.last_request);

@@ -1,4 +1,4 @@
-//! Where a request for the leader goes, and how long it waits while there is none.
+//! Routes requests to the Raft leader, and bounds how long they wait while there is none.
 
 use std::time::Duration;
 
@@ -10,22 +10,22 @@ use openraft::{Node, RaftTypeConfig};
 
 use crate::NodeId;
 
-/// Longest pause between two lookups of the leader.
+/// Longest delay between two lookups of the leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The leader, as far as this node knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Leader<Member> {
-    /// This node.
+    /// This node is the leader.
     Here,
-    /// Another member.
+    /// Another member is the leader.
     There(NodeId, Member),
-    /// None is known.
+    /// No leader is known.
     Unknown,
 }
 
 impl<Member: Node> Leader<Member> {
-    /// Who takes a write.
+    /// Returns the leader that a write should be sent to.
     pub fn for_write<C: RaftTypeConfig<NodeId = NodeId, Node = Member>>(metrics: &RaftServerMetrics<C>) -> Self {
         if metrics.current_leader == Some(metrics.id) {
             return Self::Here;
@@ -33,7 +33,7 @@ impl<Member: Node> Leader<Member> {
         Self::for_read(metrics)
     }
 
-    /// Who provides a read index: a leader that is a member.
+    /// Returns the leader to request a read index from. A leader outside the membership counts as unknown.
     pub fn for_read<C: RaftTypeConfig<NodeId = NodeId, Node = Member>>(metrics: &RaftServerMetrics<C>) -> Self {
         let member = |id| Some((id, metrics.membership_config.get_node(&id)?));
         match metrics.current_leader.and_then(member) {
@@ -44,14 +44,15 @@ impl<Member: Node> Leader<Member> {
     }
 }
 
-/// How long a request that found no leader pauses before its next attempt; none once it has `waited` for `limit`.
+/// Returns the delay before a request looks for a leader again, or `None` once `waited` has reached `limit`.
 pub fn retry_after(waited: Duration, limit: Duration) -> Option<Duration> {
     (waited < limit).then_some(LEADER_POLL_INTERVAL)
 }
 
 /// Returns when `metrics` next change, or after `limit` on the clock of `C`.
 pub async fn await_change<C: RaftTypeConfig>(mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>, limit: Duration) {
-    // A new receiver reports earlier changes at once, and so does one whose Raft has stopped: the caller's retry loop would spin.
+    // A new receiver reports earlier changes immediately, and so does one whose Raft has stopped. Either would make the
+    // caller's retry loop spin.
     drop(metrics.borrow_and_update());
     if let Ok(Err(_)) = C::timeout(limit, metrics.changed()).await {
         C::sleep(limit).await;

@@ -1,7 +1,8 @@
-//! Raft settings and the decisions that a node makes on top of openraft.
+//! Raft settings and the replication decisions that a node makes on top of openraft: where to send a request, when to
+//! retry a write, when a read is safe, and how to change the membership.
 //!
-//! Nothing here does I/O. `confman-node` carries the decisions out over gRPC and `RocksDB`; `confman-sim` carries the
-//! same ones out in virtual time.
+//! This crate does no I/O. `confman-node` executes the decisions over gRPC and `RocksDB`, and `confman-sim` executes
+//! the same ones in virtual time, so the simulation tests the production logic.
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -14,5 +15,5 @@ pub mod settings;
 pub mod snapshot;
 pub mod write;
 
-/// The ID of a member.
+/// The ID of a Raft member.
 pub type NodeId = u64;

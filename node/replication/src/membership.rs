@@ -1,4 +1,5 @@
-//! What the leader does next for the membership, decided from what it sees; nothing here waits or writes.
+//! Plans Raft membership changes from the leader's metrics: joins, promotions, removals, and the replacement of members
+//! that lost their volume. The functions are pure; the node and the simulator execute the plans.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,25 +11,25 @@ use crate::NodeId;
 pub use crate::compat::membership::*;
 use crate::progress::{matched_index, time_since_last_response};
 
-/// How often the leader takes the [next step](View::next).
+/// How often the leader plans and executes the next membership action.
 pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the voters of a change have to answer before it is begun.
+/// How long the leader waits for a quorum of the new voters to respond before it starts a change.
 pub const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long one change may take; it needs two rounds of the log.
+/// Timeout of one membership change, which needs two rounds of log replication.
 pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A learner that lacks at most this many entries has caught up; under load it never lacks none.
+/// A learner at most this many entries behind counts as caught up. Under load its lag never reaches zero.
 const MAX_CAUGHT_UP_LAG: u64 = 1000;
-/// A member that was not heard for this long is asked who is there.
+/// A member that has not responded for this long is unresponsive, and the leader probes its address.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// One member as the leader sees it.
+/// A member's address and replication progress, as the leader sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberProgress {
-    /// Where its peers reach it.
+    /// The address at which peers reach the member.
     pub address: String,
-    /// Index up to which its log is known to be the leader's.
+    /// Highest index up to which the member's log is known to match the leader's.
     pub matched: Option<u64>,
-    /// Time since it last answered; none if it never did.
+    /// Time since the member last responded, or `None` if it never has.
     pub heard: Option<Duration>,
 }
 
@@ -38,101 +39,97 @@ impl MemberProgress {
     }
 }
 
-/// The membership as the leader sees it.
+/// The Raft membership and each member's progress, as the leader sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObservedMembership<LogId> {
-    /// This node.
+    /// The ID of this node, which is the leader.
     pub own: NodeId,
-    /// Where in the log the membership was last changed.
+    /// ID of the log entry that last changed the membership.
     pub log_id: Option<LogId>,
-    /// The sets of voters: one, or two while a change is between them.
+    /// The voter sets: one, or two during a joint-consensus change.
     pub configs: Vec<BTreeSet<NodeId>>,
-    /// Every member, learners too.
+    /// All members, including learners.
     pub members: BTreeMap<NodeId, MemberProgress>,
     /// Index of the last entry of the leader's log.
     pub last_log_index: u64,
 }
 
-/// What a node says about its volume.
+/// What a node reports about its volume when the leader probes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VolumeInfo {
-    /// The ID on it.
+    /// The node ID stored on the volume.
     pub id: NodeId,
-    /// True without a log, a vote and state.
+    /// True if the volume has no log, vote or state.
     pub is_empty: bool,
-    /// The node that it last voted for or followed.
+    /// The node that the probed node last voted for or followed.
     pub voted_for: Option<NodeId>,
 }
 
-/// What to do next.
+/// The leader's next action on the membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MembershipAction {
-    /// Nothing.
+    /// No action is needed.
     Rest,
-    /// Finish a change that an earlier leader left between two sets of voters.
+    /// Complete a joint-consensus change that an earlier leader left unfinished.
     FinishJoint {
-        /// The voters it was on its way to.
+        /// The target voter set.
         voters: BTreeSet<NodeId>,
     },
-    /// End the membership of a learner that will not come back: somebody else is a member in its place.
-    Forget {
-        /// The learner.
-        learner: NodeId,
-    },
-    /// Let a learner vote; in one change with the end of the member whose address it has.
+    /// Remove an unresponsive learner whose address now belongs to another member.
+    Forget { learner: NodeId },
+    /// Promote a learner to voter. The same change removes any unresponsive voter with the learner's address.
     Promote {
-        /// The learner.
         learner: NodeId,
-        /// Every voter from then on.
+        /// The complete voter set after the promotion.
         voters: BTreeSet<NodeId>,
     },
-    /// Ask at the addresses of silent members who is there: a lost volume comes back as somebody else.
+    /// Probe the addresses of unresponsive members: a node that lost its volume comes back with a new ID.
     AskSilent {
-        /// The members and their addresses.
+        /// The unresponsive members and their addresses.
         members: BTreeMap<NodeId, String>,
     },
 }
 
-/// The answer to a request to add a node.
+/// The leader's decision on a request to add a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JoinDecision {
-    /// Add it as a learner.
+    /// Add the node as a learner.
     Add,
-    /// It already votes.
+    /// The node is already a voter.
     Voter,
-    /// It is already a learner.
+    /// The node is already a learner.
     Learner,
-    /// It may not join, for this reason.
+    /// The node may not join, for the given reason.
     Refused(String),
 }
 
-/// How a member is removed.
+/// How to remove a member, depending on its role.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemovalPlan {
-    /// It is not a member.
+    /// The node is not a member.
     NotFound,
-    /// It is a learner: remove it at once.
+    /// The node is a learner, which can be removed immediately.
     Learner,
-    /// Change the voters to these, if they have a quorum.
+    /// The node is a voter: switch to these remaining voters, provided that a quorum of them responds.
     Voter(BTreeSet<NodeId>),
-    /// It is this leader: transfer leadership first, if these remaining voters have a quorum.
+    /// The node is this leader: transfer leadership first, provided that a quorum of these remaining voters responds.
     Leader(BTreeSet<NodeId>),
 }
 
-/// What to do about the node that answers at the address of a silent member.
+/// What to do about a node found at the address of an unresponsive member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplacementAction {
-    /// Nothing: it is a member.
+    /// Do nothing: the node is already a member.
     Member,
-    /// Nothing: its volume is not empty, so it may not join.
+    /// Do nothing: the node's volume is not empty, so it may not join.
     NotEmpty,
-    /// Add it as a learner; its promotion removes the lost voter.
+    /// Add the node as a learner. Its later promotion removes the lost voter.
     AddLearner,
     /// Remove the lost learner.
     RemoveLost,
 }
 
-/// The view of the node with these `metrics`; none if it does not lead.
+/// Builds the leader's view of the membership from `metrics`. Returns `None` if this node is not the leader.
 pub fn observe<C: RaftTypeConfig<NodeId = NodeId>>(
     metrics: &RaftMetrics<C>,
     address: impl Fn(&C::Node) -> String,
@@ -155,7 +152,7 @@ pub fn observe<C: RaftTypeConfig<NodeId = NodeId>>(
     })
 }
 
-/// Makes a change fail if the membership is no longer that of `view`.
+/// Returns a precondition that fails a change if the membership has changed since `view` was observed.
 pub fn unchanged_precondition<C: RaftTypeConfig>(view: &ObservedMembership<LogIdOf<C>>) -> Precondition<C> {
     Precondition::LastMembershipLogId {
         last_membership_log_id: view.log_id.clone(),
@@ -163,17 +160,18 @@ pub fn unchanged_precondition<C: RaftTypeConfig>(view: &ObservedMembership<LogId
 }
 
 impl<LogId> ObservedMembership<LogId> {
-    /// Whether `found` may join as if its volume were empty.
+    /// Returns whether the probed node may join as if its volume were empty.
     ///
-    /// A leader replicates to a learner before the learner's membership is committed. If the next leader drops that entry, the
-    /// node is left with a log and no membership. Node IDs are random, so a vote for one of this cluster's nodes shows that the
-    /// log is this cluster's. A removed node never joins: an old copy of its volume has forgotten what it promised since.
+    /// A leader replicates to a learner before the learner's membership is committed. If the next leader drops that
+    /// entry, the node is left with a log but no membership. Node IDs are random, so a vote for one of this cluster's
+    /// nodes proves that the log belongs to this cluster. A removed node may never rejoin, because an old copy of its
+    /// volume would lack the votes and entries that it acknowledged later.
     pub fn counts_as_empty(&self, volume: VolumeInfo, was_removed: impl Fn(NodeId) -> bool) -> bool {
         let is_ours = |id| self.members.contains_key(&id) || was_removed(id);
         !was_removed(volume.id) && (volume.is_empty || volume.voted_for.is_some_and(is_ours))
     }
 
-    /// Whether the node `id`, found at `address` with a volume that `is_empty` or not, may join.
+    /// Decides whether node `id` at `address` may join. `is_empty` says whether its volume counts as empty.
     pub fn check_join(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> JoinDecision {
         if self.voters().contains(&id) {
             return JoinDecision::Voter;
@@ -200,7 +198,6 @@ impl<LogId> ObservedMembership<LogId> {
         JoinDecision::Refused(reason)
     }
 
-    /// How `id` is removed.
     pub fn plan_removal(&self, id: NodeId) -> RemovalPlan {
         let mut voters = self.voters();
         if !self.members.contains_key(&id) {
@@ -214,7 +211,7 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// What to do when `found` answers at the address of the member `silent`.
+    /// Decides what to do when a probe finds node `found` at the address of the member `unresponsive`.
     pub fn plan_replacement(&self, unresponsive: NodeId, found: NodeId, is_empty: bool) -> ReplacementAction {
         if self.members.contains_key(&found) {
             ReplacementAction::Member
@@ -227,19 +224,19 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// Those who vote now: of both sets while a change is between two.
+    /// Returns the current voters; during joint consensus, the union of both sets.
     pub fn voters(&self) -> BTreeSet<NodeId> {
         self.configs.iter().flatten().copied().collect()
     }
 
-    /// The members that do not vote.
+    /// Returns the non-voting members.
     pub fn learners(&self) -> impl Iterator<Item = (NodeId, &MemberProgress)> {
         let voters = self.voters();
         let others = self.members.iter().filter(move |(id, _)| !voters.contains(id));
         others.map(|(id, progress)| (*id, progress))
     }
 
-    /// True if `id` is this node or answered lately.
+    /// Returns true if `id` is this node or responded within `UNRESPONSIVE_TIMEOUT`.
     pub fn is_responsive(&self, id: NodeId) -> bool {
         id == self.own
             || self
@@ -248,7 +245,8 @@ impl<LogId> ObservedMembership<LogId> {
                 .is_some_and(|progress| !progress.is_unresponsive())
     }
 
-    /// The next step.
+    /// Plans the next action. In order of priority: finish a joint change, remove a replaced learner, promote a learner
+    /// that has caught up, probe unresponsive members.
     pub fn next_action(&self) -> MembershipAction {
         if let [_, voters] = self.configs.as_slice() {
             return MembershipAction::FinishJoint { voters: voters.clone() };
@@ -260,7 +258,7 @@ impl<LogId> ObservedMembership<LogId> {
             let voters = self.voters_after_promotion(learner, &progress.address);
             return MembershipAction::Promote { learner, voters };
         }
-        // One member comes at a time.
+        // Only one node joins at a time.
         if self.learners().any(|(_, progress)| !progress.is_unresponsive()) {
             return MembershipAction::Rest;
         }
@@ -275,7 +273,8 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// Whether `learner` is silent and another member answers at its address: it lost its volume before it could vote.
+    /// Returns true if `learner` is unresponsive and another member responds at its address, which means that it lost
+    /// its volume before it was promoted.
     fn is_superseded(&self, learner: NodeId, progress: &MemberProgress) -> bool {
         let mut others = self.members.iter().filter(|(id, _)| **id != learner);
         progress.is_unresponsive()
@@ -287,7 +286,7 @@ impl<LogId> ObservedMembership<LogId> {
         !progress.is_unresponsive() && matched > 0 && self.last_log_index.saturating_sub(matched) <= MAX_CAUGHT_UP_LAG
     }
 
-    /// The voters with `learner`, which takes the place of whoever had its address and is silent.
+    /// Returns the voters after promoting `learner`, which replaces any unresponsive voter at `address`.
     fn voters_after_promotion(&self, learner: NodeId, address: &str) -> BTreeSet<NodeId> {
         let has_address = |id: &NodeId| self.members.get(id).is_some_and(|progress| progress.address == address);
         let stays = |id: &NodeId| !has_address(id) || self.is_responsive(*id);
@@ -310,7 +309,7 @@ mod tests {
         }
     }
 
-    /// Nodes 1 to 3 vote and answer; node 1 leads.
+    /// Three responsive voters, with node 1 as the leader.
     fn three_voters() -> ObservedMembership<u64> {
         let members = [(1, "a"), (2, "b"), (3, "c")].map(|(id, address)| (id, progress(address, 5000, NOW)));
         ObservedMembership {

@@ -1,4 +1,4 @@
-//! What the leader knows about each member's replication progress.
+//! Reads each member's replication progress from the leader's Raft metrics.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use openraft::{Instant as _, RaftMetrics, RaftTypeConfig};
 use crate::NodeId;
 pub use crate::compat::progress::*;
 
-/// Time since the member `id` last answered the leader of `metrics`; none if it never did, or this node does not lead.
+/// Returns the time since member `id` last responded, or `None` if it never has or this node is not the leader.
 pub fn time_since_last_response<C: RaftTypeConfig<NodeId = NodeId>>(
     metrics: &RaftMetrics<C>,
     id: NodeId,
@@ -17,7 +17,8 @@ pub fn time_since_last_response<C: RaftTypeConfig<NodeId = NodeId>>(
     Some(at.elapsed())
 }
 
-/// Index up to which the log of `id` is known to be that of the leader of `metrics`; none if this node does not lead.
+/// Returns the highest index up to which the log of `id` is known to match the leader's, or `None` if that is unknown
+/// or this node is not the leader.
 pub fn matched_index<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C>, id: NodeId) -> Option<u64> {
     let replication = metrics.replication.as_ref()?;
     if id == metrics.id {
@@ -26,7 +27,7 @@ pub fn matched_index<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C
     replication.get(&id)?.as_ref().map(|log_id| log_id.index)
 }
 
-/// True if a majority of `voters` has answered the leader of `metrics` within the last `window`.
+/// Returns true if a majority of `voters` responded to this leader within the last `window`.
 pub fn has_quorum<C: RaftTypeConfig<NodeId = NodeId>>(
     metrics: &RaftMetrics<C>,
     voters: &BTreeSet<NodeId>,

@@ -1,4 +1,4 @@
-//! How a linearizable read gets its index, and when the local state may serve it.
+//! Rules for linearizable reads: how the read index is obtained, and when the local state may serve the read.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ pub const POLICY: ReadPolicy = ReadPolicy::ReadIndex;
 /// Timeout of one request for the read index.
 pub const INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// True if a state with the log applied up to `applied` may serve a read at `index`.
+/// Returns true if a state machine that has applied the log up to `applied` may serve a read at `index`.
 pub fn can_serve(applied: Option<u64>, index: u64) -> bool {
     applied.unwrap_or(0) >= index
 }

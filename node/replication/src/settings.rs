@@ -1,4 +1,4 @@
-//! How openraft is set; `docs/adr/0011-elections.md` has the reasons for its times.
+//! Builds the openraft configuration. `docs/adr/0011-elections.md` explains the timing.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ use openraft::{Config, ConfigError, SnapshotPolicy};
 /// How long a leader keeps sending a snapshot, in ms; large ones over slow links take minutes.
 const SNAPSHOT_TIMEOUT_MS: u64 = 30 * 60 * 1000;
 
-/// How soon a silent leader is replaced, in ms.
+/// Heartbeat and election timing, in milliseconds. Determines how soon an unresponsive leader is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
-    /// Time between two heartbeats of a leader.
+    /// Interval between the leader's heartbeats.
     pub heartbeat: u64,
     /// Shortest election timeout, at least twice the heartbeat; the longest is 7/4 of it.
     pub election_timeout: u64,
@@ -26,22 +26,23 @@ impl Default for RaftTiming {
     }
 }
 
-/// Why Raft cannot be set so.
+/// An invalid Raft configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
-    /// One late heartbeat would end a leadership.
+    /// The election timeout is so short that one late heartbeat would trigger an election.
     #[error(
         "--election-timeout-milliseconds ({}) must be at least twice --heartbeat-milliseconds ({})",
         .0.election_timeout,
         .0.heartbeat
     )]
     Pace(RaftTiming),
-    /// Any other contradiction.
+    /// openraft rejected the configuration.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }
 
-/// Openraft's settings; `keep_entries` stay in the log behind a snapshot for followers that lag a bit.
+/// Builds the openraft configuration. `keep_entries` log entries are retained behind a snapshot, so that followers with
+/// little lag can catch up without it.
 pub fn config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Result<Arc<Config>, SettingsError> {
     let RaftTiming {
         heartbeat,
@@ -55,8 +56,8 @@ pub fn config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Resu
         cluster_name: cluster_name.to_owned(),
         heartbeat_interval: heartbeat,
         heartbeat_min_interval: Some(heartbeat * 2 / 3),
-        // A follower first waits for the lease of the leader, which is the longest timeout, and then for its own: by default it stands
-        // for election after 1.1 to 1.4 s of silence.
+        // A follower waits for the leader's lease (the maximum timeout) and then for its own election timeout. By
+        // default it starts an election after 1.1 to 1.4 s without a heartbeat.
         election_timeout_min: election_timeout,
         election_timeout_max: max_timeout,
         enable_pre_vote: Some(true),

@@ -1,4 +1,4 @@
-//! Installs a snapshot that a leader sent.
+//! Installs a snapshot received from the leader, working around a bug in openraft.
 
 use openraft::alias::{SmSnapshotOf, VoteOf};
 use openraft::errors::Fatal;

@@ -1,4 +1,7 @@
-//! What one attempt to write means, and when a write is retried. It is retried only if it certainly had no effect.
+//! Classifies the result of a write attempt and decides whether to retry it.
+//!
+//! A write is retried only if it certainly had no effect: there was no leader, or the state that it was validated
+//! against changed before it was applied. Any doubt is reported to the client as an unknown outcome.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -13,68 +16,69 @@ use crate::leader;
 
 /// Upper bound of the backoff before a change is validated again, in milliseconds. It starts at 1 and doubles.
 const MAX_BACKOFF_MS: u64 = 512;
-/// The leader times a write out by itself; a follower waits this much longer, for a leader that does not answer at all.
+/// How much longer than the commit timeout a follower waits for a forwarded write. The leader enforces that timeout
+/// itself, so this matters only if the leader does not respond at all.
 const FORWARD_MARGIN: Duration = Duration::from_secs(2);
-/// How long a leader may still answer after another one is known; also the interval of [`ForwardWait::tick`].
+/// How long a replaced leader is still given to respond. Also the interval of [`ForwardWait::tick`].
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
 
-/// How long a write waits.
+/// The timeouts of one write.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
-    /// For a leader.
+    /// How long to wait for the cluster to have a leader.
     pub leader_wait: Duration,
-    /// For its commit.
+    /// How long to wait for the entry to commit.
     pub commit: Duration,
 }
 
-/// Why a write has no verdict.
+/// Why a write produced no verdict from the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// Nothing was written: no leader within [`Timeouts::leader_wait`].
     #[error("the cluster has no leader; nothing was written")]
     NoLeader,
-    /// Nothing was written: too many writes wait already, or too many bytes of them.
+    /// Nothing was written: the number or total size of pending writes is at its limit.
     #[error("too many writes are waiting to commit; nothing was written")]
     Overloaded,
-    /// Nothing was written: the volume of the leader, or of so many others that no majority has room, is almost full.
+    /// Nothing was written: the leader's volume is almost full, or no majority of nodes has free space.
     #[error("the volumes of the nodes are almost full; nothing was written")]
     StorageFull,
     /// Nothing was written: the leader does not accept the caller's credential.
     #[error("the leader does not accept the credential: {0}; nothing was written")]
     Unauthorized(String),
-    /// It may or may not have been written.
+    /// The write may or may not have been committed.
     #[error("it is not known whether the write happened: {0}")]
     OutcomeUnknown(String),
 }
 
-/// A committed command: where it stands, and what the rules said.
+/// The log position and verdict of a committed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WriteResult {
-    /// Position of its entry.
+    /// Position of the command's log entry.
     pub position: LogPosition,
-    /// Accepted or refused.
+    /// Whether the state machine accepted or rejected the command.
     pub verdict: Result<Outcome, Rejection>,
 }
 
-/// What came of one try to write.
+/// The result of one attempt to write, before any retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteAttempt {
-    /// Committed and applied.
+    /// The entry was committed and applied.
     Answered(WriteResult),
-    /// Certainly not written; another try is safe.
+    /// Not written, because the node is not the leader. A retry is safe.
     NotLeader,
-    /// Certainly not written; the leader is busy.
+    /// Not written, because too many writes are pending on the leader.
     Overloaded,
-    /// Certainly not written; the volume is almost full.
+    /// Not written, because the volume is almost full.
     StorageFull,
-    /// Certainly not written; the leader does not accept the credential.
+    /// Not written, because the leader rejected the credential.
     Unauthorized(String),
-    /// May be written; another try is not safe.
+    /// Possibly written, so a retry is not safe.
     Unknown(String),
 }
 
 impl WriteAttempt {
-    /// The entry at `position` was applied.
+    /// Builds the result for an entry that was applied at `position`.
     pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
         match verdict {
             Some(verdict) => Self::Answered(WriteResult { position, verdict }),
@@ -83,7 +87,7 @@ impl WriteAttempt {
         }
     }
 
-    /// Classifies openraft's `result`; `applied` reads the state machine's response.
+    /// Classifies openraft's `result`. `applied` converts the state machine's response.
     pub fn from_raft_result<C: RaftTypeConfig>(
         result: Result<openraft::raft::WriteResult<C>, Fatal<C>>,
         applied: impl FnOnce(C::R) -> Self,
@@ -96,7 +100,7 @@ impl WriteAttempt {
         }
     }
 
-    /// What the caller is told if there is no other try.
+    /// Converts the final attempt into the result that the caller receives.
     pub fn into_result(self) -> Result<WriteResult, ProposeError> {
         match self {
             Self::Answered(result) => Ok(result),
@@ -109,18 +113,18 @@ impl WriteAttempt {
     }
 }
 
-/// What follows an attempt.
+/// What to do after a write attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RetryAction {
-    /// Sleep, then retry: the state that the change was validated against has moved on.
+    /// Sleep, then retry: the state that the change was validated against has changed.
     Backoff(Duration),
     /// Retry when leadership changes, or after this long.
     AwaitLeader(Duration),
-    /// Answer the caller.
+    /// Stop retrying and return the attempt's result to the caller.
     Finish,
 }
 
-/// The retry policy of one write.
+/// The retry policy and backoff state of one write.
 #[derive(Debug)]
 pub struct RetryPolicy {
     timeouts: Timeouts,
@@ -130,7 +134,6 @@ pub struct RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// Before the first attempt.
     pub fn new(timeouts: Timeouts) -> Self {
         Self {
             timeouts,
@@ -139,13 +142,14 @@ impl RetryPolicy {
         }
     }
 
-    /// What follows `attempt`, which ended `elapsed` after the start of the write.
+    /// Decides whether to retry after `attempt`. `elapsed` is the time since the write started.
     pub fn next_action(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction {
         if let WriteAttempt::Answered(WriteResult { position, verdict }) = attempt
             && matches!(verdict, Err(Rejection::VerdictOutdated))
             && elapsed < self.timeouts.commit
         {
-            // Of the changes validated against one state only the first wins. Their log indexes spread the others out.
+            // Of the changes validated against the same state, only the first succeeds. Jitter derived from the log
+            // index spreads out the retries of the others.
             let jitter = BuildHasherDefault::<DefaultHasher>::new().hash_one(position.index);
             let delay = Duration::from_millis(jitter % self.backoff_ms);
             self.leader_wait_start = elapsed + delay;
@@ -160,8 +164,8 @@ impl RetryPolicy {
     }
 }
 
-/// A follower's wait for the answer to a forwarded write. A leader that loses power closes no connection, so the wait also ends
-/// once it is replaced.
+/// Tracks a follower's wait for the response to a forwarded write. A leader that loses power closes no connections, so
+/// the wait also ends once that leader has been replaced.
 #[derive(Debug)]
 pub struct ForwardWait {
     limit: Duration,
@@ -170,7 +174,6 @@ pub struct ForwardWait {
 }
 
 impl ForwardWait {
-    /// Just after the write was queued.
     pub fn new(timeouts: Timeouts) -> Self {
         Self {
             limit: timeouts.commit + FORWARD_MARGIN,
@@ -179,8 +182,8 @@ impl ForwardWait {
         }
     }
 
-    /// Another [`FORWARD_GRACE`] passed without an answer: the result, or none to keep waiting. `cancel` withdraws the write,
-    /// and returns false if it was already sent.
+    /// Call after each [`FORWARD_GRACE`] without a response. Returns the final result, or `None` to keep waiting.
+    /// `cancel` withdraws the write, and returns false if it was already sent.
     pub fn tick(&mut self, is_replaced: bool, cancel: impl FnOnce() -> bool) -> Option<WriteAttempt> {
         if is_replaced && cancel() {
             return Some(WriteAttempt::NotLeader);

@@ -1,4 +1,4 @@
-//! How the subschemas of a document hang together: no endless circles, and every rule of a key where it surely holds.
+//! Analyses the subschema graph: rejects cycles, and checks that every per-key rule applies unconditionally.
 
 use std::collections::BTreeSet;
 
@@ -9,17 +9,17 @@ use super::error::{SchemaError, SchemaErrorKind};
 use super::subschemas::{Edge, SchemaGraph};
 use super::vocabulary::Applies;
 
-/// Longest chain of subschemas that judge the same value; bounds the stack.
+/// Maximum length of a chain of subschemas that validate the same value. Bounds stack use.
 const MAX_CHAIN_LENGTH: usize = 64;
 
-/// The subschemas in the order in which they apply each other to the same value.
+/// A topological order of the subschemas, over the edges that apply to the same value.
 pub(super) struct Order {
-    /// Those that others apply come first.
+    /// Subschema indexes, each before all subschemas that apply it.
     pub(super) leaves_first: Vec<usize>,
     pub(super) longest_chain: usize,
 }
 
-/// Orders the subschemas; refuses references that loop without consuming any of the value.
+/// Sorts the subschemas topologically. Rejects references that loop without descending into the value.
 pub(super) fn topological_order(graph: &SchemaGraph<'_>) -> Result<Order, SchemaError> {
     let count = graph.subschemas.len();
     let mut waits_for = vec![0_usize; count];
@@ -57,7 +57,7 @@ pub(super) fn topological_order(graph: &SchemaGraph<'_>) -> Result<Order, Schema
     }
 }
 
-/// Follows the circle that keeps `stuck` waiting until it closes.
+/// Builds the error for a cycle, by following unsorted edges from `stuck` until a subschema repeats.
 fn cycle_error(graph: &SchemaGraph<'_>, waits_for: &[usize], stuck: usize) -> SchemaError {
     let mut seen = BTreeSet::new();
     let mut current = stuck;
@@ -68,23 +68,23 @@ fn cycle_error(graph: &SchemaGraph<'_>, waits_for: &[usize], stuck: usize) -> Sc
     SchemaError::new(graph.subschemas[current].pointer.as_str(), SchemaErrorKind::Endless)
 }
 
-/// Which keywords of ours are refused, and why.
+/// A predicate that selects forbidden `x-confman-*` keywords, and the reason to report.
 type Restriction = (fn(&str) -> bool, &'static str);
 
-/// What a subschema judges when it is reached from the top.
+/// What a subschema validates when it is reached from the root.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Scope {
-    /// The namespace.
+    /// The whole namespace, unconditionally.
     Namespace,
-    /// The namespace, if some condition holds.
+    /// The whole namespace, under a condition.
     ConditionalNamespace,
-    /// A key, always.
+    /// A key's value, unconditionally.
     Key,
-    /// A key, if some condition holds.
+    /// A key's value, under a condition.
     ConditionalKey,
-    /// Something inside the value of a key, or a name.
+    /// Something nested in a key's value, or a property name.
     Nested,
-    /// Nothing: the draft ignores a keyword on the way to it.
+    /// Nothing: the draft ignores a keyword on the path to the subschema.
     Ignored,
 }
 
@@ -113,7 +113,7 @@ impl Scope {
         }
     }
 
-    /// Which keywords of ours must not stand here, and why.
+    /// Returns which `x-confman-*` keywords are forbidden in this scope, and why.
     fn restriction(self) -> Option<Restriction> {
         let all_but_allowed_values: fn(&str) -> bool = |name| name != confman::ALLOWED_VALUES;
         match self {
@@ -138,7 +138,7 @@ impl Scope {
     }
 }
 
-/// Refuses what would not do what it says where it is applied: a reference to nowhere, or a misplaced keyword of ours.
+/// Rejects unresolved references that are in use, and `x-confman-*` keywords where they could not take effect.
 pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError> {
     let mut seen = BTreeSet::from([(0, Scope::Namespace)]);
     let mut pending = vec![(0, Scope::Namespace)];
@@ -147,7 +147,7 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
         if let Some(error) = subschema.unresolved.as_ref().filter(|_| scope != Scope::Ignored) {
             return Err(error.clone());
         }
-        // The other keywords of ours are not the validator's, and hold beside `$ref` in every draft.
+        // Our other keywords are not evaluated by the validator, so they apply next to `$ref` in every draft.
         let beside_reference: Option<Restriction> = subschema.is_bare_reference().then_some((
             |name| name == confman::ALLOWED_VALUES,
             "would be ignored next to $ref in this draft: put the $ref in allOf",
@@ -173,14 +173,14 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
     Ok(())
 }
 
-/// The subschemas that the one at `index` always applies to the same value.
+/// Returns the subschemas that the one at `index` applies unconditionally to the same value.
 fn always_applied(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
     let edges = graph.subschemas[index].edges.iter();
     let always = edges.filter(|edge| edge.applies == Applies::Always && !edge.is_ignored);
     always.map(|edge| edge.target)
 }
 
-/// The rules of each subschema and of all that it always applies.
+/// Returns, for each subschema, its own rules combined with those of all that it applies unconditionally.
 pub(super) fn effective_rules(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Vec<KeyRules> {
     let mut rules = vec![KeyRules::default(); graph.subschemas.len()];
     for &index in leaves_first {
@@ -190,7 +190,7 @@ pub(super) fn effective_rules(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -
     rules
 }
 
-/// The root and all that it always applies: everything that surely judges the namespace.
+/// Returns the root and every subschema that applies unconditionally to the whole namespace.
 pub(super) fn root_subschemas(graph: &SchemaGraph<'_>) -> BTreeSet<usize> {
     let mut seen = BTreeSet::from([0]);
     let mut pending = vec![0];

@@ -1,7 +1,8 @@
-//! A budget of steps for one run of the validator. A step is a few nanoseconds of work, or one byte that is kept.
+//! Limits the work of one validator run to a budget of steps. A step is a few nanoseconds of CPU time, or one byte of
+//! retained memory.
 //!
-//! The validator cannot be interrupted, and has no place for our state. So the budget belongs to the thread, and a run that
-//! exceeds it is unwound. That is no panic: no hook runs and nothing is printed.
+//! The `jsonschema` validator cannot be interrupted and carries no user state. The budget is therefore thread-local,
+//! and a run that exceeds it is aborted by unwinding. This is not a panic: no hook runs and nothing is printed.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -9,7 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 #[cfg(not(panic = "unwind"))]
 compile_error!("a validation that exceeds its budget is stopped by unwinding");
 
-/// Stack for the deepest value under the longest chain of subschemas. Only the pages that are used cost memory.
+/// Stack size for the deepest value under the longest chain of subschemas. Only touched pages use memory.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
 /// A run stops when less stack than this is left.
 const STACK_RESERVE_BYTES: usize = 256 * 1024;
@@ -19,12 +20,12 @@ thread_local! {
     static COLLECTING_ERRORS: Cell<bool> = const { Cell::new(false) };
 }
 
-/// What a run may spend.
+/// How many steps a validator run may spend.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Budget {
-    /// Where others wait: about a millisecond, on the caller's stack.
+    /// About a millisecond, on the caller's stack. For callers that must not block for long.
     Quick,
-    /// About a second or 100 MB.
+    /// About a second or 100 MB, on a dedicated stack.
     Full,
 }
 
@@ -32,7 +33,7 @@ pub(super) enum Budget {
 pub(super) struct Exhausted;
 
 impl Budget {
-    /// Runs `work`, which must hold no lock while it calls [`charge`].
+    /// Runs `work` within this budget. `work` must not hold a lock while it calls [`charge`], which may unwind.
     pub(super) fn run<T>(self, work: impl FnOnce() -> T) -> Result<T, Exhausted> {
         STEPS_LEFT.set(match self {
             Self::Quick => 200_000,
@@ -52,12 +53,12 @@ impl Budget {
     }
 }
 
-/// Runs `work` on a stack of its own, unless it is on one already.
+/// Runs `work` on a dedicated large stack, unless it is already on one.
 pub(super) fn with_large_stack<T>(work: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(STACK_BYTES / 2, STACK_BYTES, work)
 }
 
-/// Spends `steps`, and ends the current run if there are not that many.
+/// Deducts `steps` from the budget, and aborts the current run if too few are left.
 pub(super) fn charge(steps: u64) {
     match STEPS_LEFT.get().checked_sub(steps) {
         Some(left) => STEPS_LEFT.set(left),
@@ -65,19 +66,19 @@ pub(super) fn charge(steps: u64) {
     }
 }
 
-/// Says that the rest of this run collects errors.
+/// Marks the rest of this run as collecting errors, so that their memory is charged too.
 pub(super) fn start_collecting_errors() {
     COLLECTING_ERRORS.set(true);
 }
 
-/// Spends `bytes` that an error would keep, if errors are collected.
+/// Charges the `bytes` that an error would retain, if this run collects errors.
 pub(super) fn charge_if_collecting(bytes: u64) {
     if COLLECTING_ERRORS.get() {
         charge(bytes);
     }
 }
 
-/// Ends the current run before it overflows the stack.
+/// Aborts the current run if it is about to overflow the stack.
 pub(super) fn check_stack() {
     if stacker::remaining_stack().is_some_and(|left| left < STACK_RESERVE_BYTES) {
         abort_run();

@@ -1,4 +1,4 @@
-//! Compiled schemas by digest: each is compiled once, however many ask at the same time, and only so many are kept.
+//! A bounded cache of compiled schemas, keyed by digest. Concurrent requests for a schema compile it only once.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -11,20 +11,20 @@ use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use super::compile::CompiledSchema;
 use super::error::SchemaError;
 
-/// A schema counts once more for each so many bytes of its text, since its compiled size grows with that.
+/// Each this many bytes of schema text add one unit of cache weight, because the compiled size grows with the text.
 const BYTES_PER_UNIT: usize = 8 * 1024;
 
-/// Shared between all requests of a node.
+/// Cache of compiled schemas, shared by all requests on a node.
 pub struct SchemaCache(Cache<Digest, CacheEntry, SizeWeighter>);
 
 #[derive(Clone)]
 struct CacheEntry {
     compiled: Result<Arc<CompiledSchema>, SchemaError>,
-    /// Of its text and the stored schemas that it refers to.
+    /// Size of the schema's text plus that of the stored schemas that it references.
     bytes: usize,
 }
 
-/// Weighs up to `most`: a schema that did not fit would be compiled for every use.
+/// Weighs entries by size, capped at `max_weight`: a schema too heavy for the cache would be recompiled on every use.
 #[derive(Clone)]
 struct SizeWeighter {
     max_weight: usize,
@@ -37,7 +37,7 @@ impl Weighter<Digest, CacheEntry> for SizeWeighter {
 }
 
 impl SchemaCache {
-    /// Schemas a node keeps compiled.
+    /// Default number of compiled schemas that a node caches.
     pub const CAPACITY: usize = 256;
 
     /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.
@@ -63,16 +63,17 @@ impl SchemaCache {
         })
     }
 
-    /// The schema with this text, compiled now if it is not kept. Who asks while another compiles it waits for that.
-    /// `digest` is [`Digest::of`] the bytes of `text`; who stores the text knows it, so it is not computed again.
+    /// Returns the compiled schema for `text`, compiling it on a cache miss. Concurrent callers wait for the first.
+    /// `digest` must be [`Digest::of`] `text`; callers already have it, so it is not recomputed.
     ///
     /// # Errors
-    /// Of [`CompiledSchema::compile`]; a refusal is kept too.
+    /// Those of [`CompiledSchema::compile`]. Errors are cached too.
     pub fn get(&self, digest: Digest, text: &str) -> Result<Arc<CompiledSchema>, SchemaError> {
         self.get_with(digest, text, &StoredTexts::new())
     }
 
-    /// As [`Self::get`], with all stored schemas that `text` refers to. They never change, so the digest stands for them too.
+    /// Like [`Self::get`], with the stored schemas that `text` references. They are immutable, so `digest` covers them
+    /// too.
     pub fn get_with(
         &self,
         digest: Digest,
@@ -90,17 +91,15 @@ impl SchemaCache {
         entry.compiled
     }
 
-    /// As [`Self::get`], if it is compiled already.
+    /// Like [`Self::get`], but returns `None` on a cache miss instead of compiling.
     pub fn get_cached(&self, digest: Digest) -> Option<Result<Arc<CompiledSchema>, SchemaError>> {
         self.0.get(&digest).map(|entry| entry.compiled)
     }
 
-    /// How many are kept.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// True before the first use.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

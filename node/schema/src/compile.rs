@@ -1,4 +1,4 @@
-//! From the text of a schema to a validator, with everything refused that is not safe or would be ignored.
+//! Compiles schema text into a validator. Rejects anything that is unsafe to run or would be silently ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,34 +19,34 @@ use super::subschemas::{SchemaGraph, shape_error};
 use super::vocabulary::{self, Applies};
 use super::{analysis, confman, version_one};
 
-/// Most different regular expressions of a schema.
 const MAX_DISTINCT_PATTERNS: usize = 500;
 
-/// Most of them that exceed [`MAX_COMPILED_PATTERN_BYTES`], as counted repetitions of a Unicode class do.
+/// Maximum number of patterns over [`MAX_COMPILED_PATTERN_BYTES`], such as counted repetitions of a Unicode class.
 const MAX_LARGE_PATTERNS: usize = 16;
 const MAX_LARGE_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 
-/// A regular expression is parsed whole before its compiled size is checked, and each `\p{…}` becomes kilobytes.
+/// Limits the source text, because a regex is fully parsed before its compiled size is checked, and each `\p{…}`
+/// expands to kilobytes.
 const MAX_PATTERN_BYTES_V2: usize = 64 * 1024;
 const MAX_UNICODE_CLASSES: usize = 512;
 
-/// What the validator is given.
+/// How tolerant the compiler is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Syntax {
-    /// As release 0.1.0 did it; nearly every schema compiles so.
+    /// The behaviour of release 0.1.0. Nearly every schema compiles in this mode.
     Strict,
-    /// Large regular expressions, and references that lack their percent-encoding.
+    /// Also accepts large regular expressions, and references that are not percent-encoded.
     Lenient,
 }
 
-/// One accepted schema, ready to judge.
+/// A schema that passed all checks and is ready to validate values.
 pub struct CompiledSchema {
     digest: Digest,
     document: Value,
     engine: Engine,
 }
 
-/// What is compiled from the documents of a schema.
+/// The validator and per-key rules compiled from a schema's documents.
 struct Engine {
     validator: Validator<Metered>,
     rule_tables: Vec<KeyRuleTable>,
@@ -54,7 +54,7 @@ struct Engine {
     cluster_version: u16,
 }
 
-/// The rules that one subschema of the namespace gives keys.
+/// The per-key rules from one subschema's `properties`, `patternProperties` and `additionalProperties`.
 struct KeyRuleTable {
     named: BTreeMap<String, KeyRules>,
     matching: Vec<(Validator<Metered>, KeyRules)>,
@@ -62,22 +62,23 @@ struct KeyRuleTable {
 }
 
 impl CompiledSchema {
-    /// Checks and compiles `text`, which refers to no stored schema.
+    /// Checks and compiles `text`, which must not reference a stored schema.
     ///
     /// # Errors
-    /// Everything that is not safe to run or would silently be ignored; see [`SchemaErrorKind`].
+    /// If the schema is unsafe to run, or part of it would be silently ignored; see [`SchemaErrorKind`].
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
         Self::compile_with(text, &StoredTexts::new())
     }
 
-    /// As [`Self::compile`], with the `stored` schemas that `text` refers to.
+    /// Like [`Self::compile`], with the `stored` schemas that `text` references.
     pub fn compile_with(text: &str, stored: &StoredTexts) -> Result<Self, SchemaError> {
         let (root, canonical) = Document::parse(ROOT_URI.to_owned(), text)?;
         let mut named = vec![root];
         for (reference, text) in stored {
             named.push(Document::parse(reference.uri(), text)?.0);
         }
-        // A top-level `$id` is often no valid URI, or the same in several revisions. It counts only if a reference needs it.
+        // A top-level `$id` is often an invalid URI, or the same in several revisions. Use it only if a reference needs
+        // it.
         let anonymous: Vec<_> = named.iter().map(Document::without_id).collect();
         let engine = budget::with_large_stack(|| match Engine::new(text, &anonymous) {
             Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => Engine::new(text, &named),
@@ -91,7 +92,7 @@ impl CompiledSchema {
         })
     }
 
-    /// The cluster version from which every member can compile this schema.
+    /// The lowest cluster version at which every member can compile this schema.
     pub fn cluster_version(&self) -> u16 {
         self.engine.cluster_version
     }
@@ -106,7 +107,7 @@ impl CompiledSchema {
         &self.document
     }
 
-    /// What the schema asks of `key`: everything that surely applies to it holds.
+    /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         self.engine
             .rule_tables
@@ -114,7 +115,7 @@ impl CompiledSchema {
             .fold(KeyRules::default(), |rules, table| rules.and(table.rules_for(key)))
     }
 
-    /// True if each key can be judged alone: no keyword of the schema looks at several keys.
+    /// Returns true if each key can be validated on its own, because no keyword relates several keys.
     pub fn is_property_only(&self) -> bool {
         self.engine.is_property_only
     }
@@ -123,7 +124,7 @@ impl CompiledSchema {
         &self.engine.validator
     }
 
-    /// True if some key has a rule for which `wanted` holds.
+    /// Returns true if the rules of some key satisfy `predicate`.
     pub(super) fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
         self.engine.rule_tables.iter().any(|table| {
             let matching = table.matching.iter().map(|(_, rules)| rules);
@@ -173,7 +174,7 @@ impl Engine {
         }
         let is_version_one = version_one::accepts(text, &graph, &order);
         let costs = Costs::new(&graph, &order.leaves_first);
-        // Whatever 0.1.0 compiled may be bound, and must go on compiling.
+        // A schema that 0.1.0 compiled may already be bound to a namespace, so it must keep compiling.
         let upfront_steps = if is_version_one { 0 } else { costs.compile_steps() };
         let (validator, syntax) = match build(documents, &costs, upfront_steps, Syntax::Strict)? {
             Ok(validator) => (validator, Syntax::Strict),
@@ -215,7 +216,8 @@ impl Engine {
     }
 }
 
-/// The validator of the first of `documents`, or what the validator crate says against it. `steps` are charged first.
+/// Builds the validator for the first of `documents`, after charging `steps`. The inner error comes from `jsonschema`;
+/// the outer one reports an exceeded limit.
 fn build(
     documents: &[Document],
     costs: &Costs,
@@ -244,7 +246,7 @@ fn build(
     })
 }
 
-/// Known formats enforced, regular expressions of the linear engine, nothing fetched.
+/// Validator options: enforce known formats, use the linear-time regex engine, and never fetch remote schemas.
 fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Metered> {
     let patterns = PatternOptions::regex()
         .size_limit(match syntax {
@@ -262,7 +264,8 @@ fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Meter
         .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(Annotation)))
 }
 
-/// `error` at the nearest place that `document` has: the validator saw a copy with tolls.
+/// Moves the error's pointer up to the nearest location that exists in `document`. The validator compiled an
+/// instrumented copy, which has extra members.
 fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError {
     while error.pointer.starts_with('/') && document.pointer(&error.pointer).is_none() {
         error.pointer.truncate(error.pointer.rfind('/').unwrap_or(0));
@@ -270,10 +273,10 @@ fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError 
     error
 }
 
-/// What the validator crate refused; the text never holds more than a short part of the schema.
+/// Converts a `jsonschema` compile error. The message quotes at most a short part of the schema.
 fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, syntax: Syntax) -> SchemaError {
     let pointer = error.instance_path().as_str();
-    // The meta-schema would only say that none of its alternatives fits.
+    // The meta-schema would only report that none of its alternatives matches.
     if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
         let expected = "array, boolean, integer, null, number, object, string, or a list of these";
         return SchemaError::new(pointer, shape_error("type", expected));
@@ -293,7 +296,7 @@ fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String
     })
 }
 
-/// Each regular expression with one of its places.
+/// Returns each distinct regular expression with the pointer of one of its occurrences.
 fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
     let mut found = BTreeMap::new();
     for subschema in &graph.subschemas {
@@ -336,7 +339,7 @@ fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Valid
     })
 }
 
-/// The subschemas of the namespace that give some key a rule.
+/// Builds a rule table for each of `root_subschemas` that gives some key a rule.
 fn build_rule_tables(
     graph: &SchemaGraph<'_>,
     root_subschemas: &BTreeSet<usize>,

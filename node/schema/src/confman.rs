@@ -1,4 +1,4 @@
-//! The seven `x-confman-*` keywords: their values, and the rules they give a key.
+//! Parses and checks the seven `x-confman-*` keywords, and turns them into per-key rules.
 
 use std::collections::BTreeMap;
 
@@ -13,25 +13,26 @@ use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::metered::{Metered, MeteredNode};
 use super::pointer::join;
 
-/// The keyword that may stand at any value, not only at a key.
+/// The only keyword that may appear at any depth of a value, not only on a key.
 pub(super) const ALLOWED_VALUES: &str = "x-confman-allowed-values";
-/// The keyword of a key that takes no new values.
+/// Marks a key that accepts no new values.
 pub const DEPRECATED: &str = "x-confman-deprecated";
-/// The keyword of a key whose values are stored encrypted.
+/// Marks a key whose values are stored encrypted.
 pub const ENCRYPTED: &str = "x-confman-encrypted";
-/// The keyword of a key that is set once.
+/// Marks a key that can be set only once.
 pub const IMMUTABLE: &str = "x-confman-immutable";
 const ROTATION_DAYS: &str = "x-confman-rotation-days";
 pub(super) const SECRET_REF: &str = "x-confman-secret-ref";
 const SENSITIVE: &str = "x-confman-sensitive";
 
-/// True for every name that is ours or looks like ours: case and `_` do not matter, so that no misspelt one is ignored.
+/// Returns true if `name` starts with `x-confman`. Ignores case and treats `_` as `-`, so that a misspelt keyword is
+/// rejected rather than ignored.
 pub(super) fn is_confman_keyword(name: &str) -> bool {
     name.get(..9)
         .is_some_and(|start| start.to_ascii_lowercase().replace('_', "-") == "x-confman")
 }
 
-/// The rules that the `x-confman-*` keywords of one subschema give, after a check of every one of them.
+/// Checks the `x-confman-*` keywords of one subschema and returns the rules that they define.
 pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<KeyRules, SchemaError> {
     let mut rules = KeyRules::default();
     for (name, value) in members.iter().filter(|(name, _)| is_confman_keyword(name)) {
@@ -76,7 +77,7 @@ fn is_description(text: &str) -> bool {
     (1..=MAX_DESCRIPTION_BYTES).contains(&text.len())
 }
 
-/// Value and description of each allowed value; none if the shape is wrong.
+/// Parses `x-confman-allowed-values` into a map from value to description. Returns `None` if it is malformed.
 fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
     let members = value.as_object()?;
     if !(1..=MAX_ALLOWED_VALUES).contains(&members.len()) {
@@ -93,7 +94,7 @@ fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
         .collect()
 }
 
-/// The first `x-confman-*` keyword of a subschema that passes `wanted`.
+/// Returns the first `x-confman-*` keyword in `members` that satisfies `predicate`.
 pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
     members
         .keys()
@@ -101,7 +102,7 @@ pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) ->
         .find(|name| is_confman_keyword(name) && predicate(name))
 }
 
-/// `x-confman-allowed-values` as a keyword of the validator. The message of its error is its value as JSON.
+/// Implements `x-confman-allowed-values` for the validator. The error message carries the allowed values as JSON.
 struct AllowedValues {
     choices: BTreeMap<String, String>,
     json: String,
@@ -119,7 +120,7 @@ impl<'i> Keyword<'i, Metered> for AllowedValues {
     fn is_valid(&self, instance: MeteredNode<'i>) -> bool {
         match instance.read() {
             Value::String(text) => self.choices.contains_key(text),
-            // As the value is shown: `0.000001`, and not `1e-6`.
+            // Compare the canonical form, which users see: `0.000001`, not `1e-6`.
             value @ (Value::Null | Value::Bool(_) | Value::Number(_)) => {
                 self.choices.contains_key(&canonical_json(value))
             }
@@ -128,7 +129,7 @@ impl<'i> Keyword<'i, Metered> for AllowedValues {
     }
 }
 
-/// Makes the validator's keyword for [`ALLOWED_VALUES`].
+/// Keyword factory for [`ALLOWED_VALUES`].
 pub(super) fn allowed_values<'a>(
     _parent: &'a Map<String, Value>,
     value: &'a Value,

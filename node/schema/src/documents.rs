@@ -1,4 +1,4 @@
-//! A schema and the stored schemas that it refers to, as the registry in which references are resolved.
+//! Parses a schema and the stored schemas that it references, and builds the registry that resolves references.
 
 use std::error::Error;
 
@@ -11,9 +11,9 @@ use serde_json::Value;
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::pointer::join;
 
-/// Base URI of the schema that is compiled.
+/// Base URI of the schema being compiled.
 pub(super) const ROOT_URI: &str = "json-schema:///";
-/// Most bytes of [`base_uri_bytes`] in all documents. The registry keeps a full URI for each `$id` and each reference.
+/// Limit on [`base_uri_bytes`] over all documents. The registry stores a full URI for each `$id` and each reference.
 const MAX_BASE_URI_BYTES: usize = 16 * 1024 * 1024;
 
 /// One schema file.
@@ -46,12 +46,12 @@ impl Document {
         }
     }
 
-    /// What `$schema` says; 2020-12 without it.
+    /// Returns the draft named by `$schema`, or 2020-12 by default.
     pub(super) fn draft(&self) -> Draft {
         Draft::Draft202012.detect(&self.json)
     }
 
-    /// The document without its top-level `$id`.
+    /// Returns a copy without the top-level `$id`.
     pub(super) fn without_id(&self) -> Self {
         let mut document = self.clone();
         if let Value::Object(members) = &mut document.json {
@@ -61,7 +61,7 @@ impl Document {
     }
 }
 
-/// The pointer of the first part of `value` that is nested too deeply.
+/// Returns the JSON pointer of the first part of `value` that is nested too deeply.
 fn find_too_deep(value: &Value, depth: usize) -> Option<String> {
     if depth > MAX_SCHEMA_DEPTH {
         return Some(String::new());
@@ -93,7 +93,8 @@ fn base_uri_bytes(value: &Value, inherited: usize) -> usize {
     }
 }
 
-/// Fetches nothing. Every other document is `null`, which is no schema, so that a reference to it fails only where it is used.
+/// A retriever that never fetches. It returns `null`, which is not a schema, so an external reference fails only where
+/// it is used.
 pub(super) struct OfflineRetriever;
 
 impl Retrieve for OfflineRetriever {
@@ -102,7 +103,7 @@ impl Retrieve for OfflineRetriever {
     }
 }
 
-/// The registry of `documents`, and of the meta-schemas that they refer to.
+/// Builds the reference registry from `documents` and the standard meta-schemas.
 pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaError> {
     let bytes = documents.iter().map(|document| base_uri_bytes(&document.json, 0));
     if bytes.fold(0, usize::saturating_add) > MAX_BASE_URI_BYTES {

@@ -1,4 +1,5 @@
-//! From the errors of the validator to violations: comparable, bounded, and without the values.
+//! Runs the validator and converts its errors into violations. These are bounded in size, never contain the offending
+//! value, and can be compared before and after a change.
 
 use std::collections::BTreeMap;
 
@@ -15,37 +16,37 @@ use super::metered::{ERROR_BYTES, MeteredNode};
 use super::object::NamespaceObject;
 use super::pointer::join;
 
-/// Keyword of the violation that says that a value is too large for the schema.
+/// The keyword reported when validation exceeds its budget.
 pub(super) const TOO_LARGE: &str = "too-large-for-schema";
 
-/// One violation of a state, and what makes it the same as another one.
+/// A violation, with a digest that identifies it across changes.
 pub(super) struct Finding {
     /// Equal for the same violation before and after a change.
     pub(super) identity: Digest,
     pub(super) violation: Violation,
 }
 
-/// What one schema finds in an object.
+/// The result of validating an object against one schema.
 pub(super) enum Findings {
-    /// No violation.
+    /// The object is valid.
     None,
-    /// Each violation.
+    /// The complete list of violations.
     Listed(Vec<Finding>),
-    /// There is one at least, or it would take too long to know; this says so.
+    /// Validating, or listing the violations, exceeded the budget. The single violation says which.
     BudgetExceeded(Violation),
 }
 
-/// What all schemas together ask of a key.
+/// Looks up the combined rules of all schemas for a key.
 type RuleLookup<'r> = &'r dyn Fn(&str) -> KeyRules;
 
-/// Judges `object`.
+/// Validates `object` with the quick budget, and again with the full one if that is exceeded.
 pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> Findings {
     validate_within(Budget::Quick, schema, object, rules)
         .or_else(|_| validate_within(Budget::Full, schema, object, rules))
         .unwrap_or_else(|why| Findings::BudgetExceeded(too_large_violation(why)))
 }
 
-/// True if [`validate`] takes next to no time.
+/// Returns true if [`validate`] finishes within the quick budget.
 pub(super) fn is_quick(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> bool {
     validate_within(Budget::Quick, schema, object, rules).is_ok()
 }
@@ -91,7 +92,8 @@ fn too_large_violation(message: &str) -> Violation {
     }
 }
 
-/// The findings of one error in `key`; several where it names several properties, none where a reference stands for the value.
+/// Converts one validator error under `key`. Yields one finding per property that the error names, and none if the
+/// key's JSON is only a placeholder for a secret.
 fn to_findings(
     object: &NamespaceObject,
     key: Option<&str>,
@@ -133,14 +135,15 @@ fn to_findings(
     faults.into_iter().map(finding).collect()
 }
 
-/// The value that an error is about; where no property is allowed, that of the first one.
+/// Returns the value that `error` is about. If the schema allows no properties, that is the first property's value.
 fn offending_value<'o>(object: &'o NamespaceObject, error: &ValidationError<'_>) -> Option<&'o Value> {
     let value = object.json().pointer(error.instance_path().as_str())?;
     let first = value.as_object().and_then(|members| members.values().next());
     first.filter(|_| allows_no_property(error)).or(Some(value))
 }
 
-/// The properties that an error names as unexpected. Where a schema allows none at all, the validator names none.
+/// Returns the properties that `error` reports as unexpected. If a schema allows no properties, the validator names
+/// none, so they are read from the object.
 fn unexpected_properties(object: &NamespaceObject, error: &ValidationError<'_>) -> Option<Vec<String>> {
     if let ValidationErrorKind::AdditionalProperties { unexpected }
     | ValidationErrorKind::UnevaluatedProperties { unexpected } = error.kind()
@@ -154,16 +157,16 @@ fn unexpected_properties(object: &NamespaceObject, error: &ValidationError<'_>) 
     Some(members.keys().cloned().collect())
 }
 
-/// True for `additionalProperties: false` beside no other keyword for properties.
+/// Returns true if `error` comes from `additionalProperties: false` with no other property keyword next to it.
 fn allows_no_property(error: &ValidationError<'_>) -> bool {
     let parent = error.schema_path().as_str().strip_suffix("/additionalProperties");
-    // Not a property of that name whose schema is false.
+    // Exclude a property that is itself named `additionalProperties` and has the schema `false`.
     let is_property = parent.is_some_and(|parent| parent.ends_with("/properties"))
         && error.instance_path().as_str().ends_with("/additionalProperties");
     matches!(error.kind(), ValidationErrorKind::FalseSchema) && parent.is_some() && !is_property
 }
 
-/// The violation as people see it: cut to its limits, and without what would tell a hidden value.
+/// Builds the user-facing violation: truncated, and with nothing that could reveal a hidden value.
 fn build_violation(
     pointer: &str,
     keyword: &str,
@@ -186,7 +189,7 @@ fn build_violation(
     }
 }
 
-/// At most [`MAX_VIOLATION_TEXT_BYTES`], on a whole character.
+/// Truncates `text` to [`MAX_VIOLATION_TEXT_BYTES`] at a character boundary.
 fn truncate_text(mut text: String) -> String {
     if text.len() > MAX_VIOLATION_TEXT_BYTES {
         let end = '…';
@@ -196,14 +199,15 @@ fn truncate_text(mut text: String) -> String {
     text
 }
 
-/// First token of a pointer, unescaped; none for the namespace.
+/// Returns the config key that `pointer` starts with, unescaped, or `None` for the namespace root.
 fn key_from_pointer(pointer: &str) -> Option<String> {
     let token = pointer.strip_prefix('/')?.split('/').next()?;
     Some(token.replace("~1", "/").replace("~0", "~"))
 }
 
-/// Whether another value at the same place would be another violation. Not for the namespace as a whole, which changes
-/// with every change, and not where the fault is named exactly: a property too many or one that is missing.
+/// Returns true if a different value at the same location counts as a different violation. That is not so for the
+/// namespace root, which differs after every change, or for errors that name the exact fault, such as a missing or
+/// extra property.
 fn identity_includes_value(error: &ValidationError<'_>) -> bool {
     let names_fault = matches!(
         error.kind(),
@@ -226,7 +230,7 @@ fn keyword(error: &ValidationError<'_>) -> String {
     if matches!(error.kind(), ValidationErrorKind::FalseSchema) {
         return "false".to_owned();
     }
-    // Some keywords share a kind of error; the place in the schema names the right one.
+    // Some keywords share an error kind; the schema path tells them apart.
     let last = error.schema_path().as_str().rsplit('/').next();
     let last = last.filter(|last| ["dependencies", "dependentRequired", "minContains", "maxContains"].contains(last));
     last.unwrap_or(error.kind().keyword()).to_owned()
@@ -239,7 +243,7 @@ fn choices(error: &ValidationError<'_>) -> BTreeMap<String, String> {
     serde_json::from_str(message).unwrap_or_default()
 }
 
-/// What is wrong, in words of the schema only: never with the value.
+/// Describes `error` using only the schema. The message never contains the value.
 fn message(error: &ValidationError<'_>) -> String {
     match error.kind() {
         ValidationErrorKind::Required { property } => format!("{property} is required"),

@@ -1,4 +1,5 @@
-//! Copies a schema with a [`Surcharge`] on each subschema that works without looking at the value, and bounds the compiler's work.
+//! Instruments a schema for metering. The copy carries a [`Surcharge`] on each subschema whose work is not covered by
+//! accesses to the value, and a keyword that bounds the compiler's work.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -13,11 +14,11 @@ use super::metered::{Metered, MeteredNode, Surcharge};
 use super::pointer::encode_fragment;
 use super::subschemas::{SchemaGraph, Subschema};
 
-/// A keyword that does nothing but charge its value whenever it is compiled.
+/// An internal keyword that charges its value to the budget each time it is compiled.
 pub(super) const COMPILE_COST_KEYWORD: &str = "\0x-confman-compile";
-/// Steps of compiling one subschema, or of following one edge for `unevaluatedProperties`; mostly bytes that are kept.
+/// Cost of compiling one subschema, or of following one edge for `unevaluatedProperties`. Mostly retained memory.
 const COMPILE_STEPS: u64 = 200;
-/// Keywords whose errors copy their value.
+/// Keywords whose value is copied into their errors.
 const QUOTED_KEYWORDS: [&str; 6] = [
     "const",
     "dependencies",
@@ -26,23 +27,24 @@ const QUOTED_KEYWORDS: [&str; 6] = [
     "pattern",
     "required",
 ];
-/// A subschema that applies no other pays a toll if its errors can copy more than this.
+/// A leaf subschema gets a surcharge if its errors can copy more than this many bytes.
 const FREE_QUOTED_BYTES: u64 = 512;
 
-/// What each subschema costs.
+/// The validation and compilation costs of each subschema.
 pub(super) struct Costs {
-    /// By the address of the subschema: its toll, if it needs one, and the steps of compiling it.
+    /// Keyed by subschema address: its surcharge, if it needs one, and the steps to compile it.
     subschemas: BTreeMap<*const Value, (Option<Surcharge>, u64)>,
-    /// The validator compiles a subschema once for each sequence of resources that leads to it.
+    /// True if the schema has several resources. A subschema is then compiled once per sequence of resources that leads
+    /// to it.
     compiles_repeatedly: bool,
     advice_bytes: u64,
 }
 
 impl Costs {
-    /// Of a surveyed schema whose subschemas are listed in `leaves_first`, each before those that apply it.
+    /// Computes the costs. `leaves_first` lists each subschema before all that apply it.
     pub(super) fn new(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Self {
-        // Of each subschema and all that it applies to the same value, with every reference expanded: the edges, and the
-        // steps of `patternProperties`.
+        // For each subschema and all that it applies to the same value, with references expanded: the number of edges,
+        // and the steps of `patternProperties`.
         let mut expanded = vec![(0_u64, 0_u64); graph.subschemas.len()];
         let mut subschemas = BTreeMap::new();
         for &index in leaves_first {
@@ -54,7 +56,8 @@ impl Costs {
                 (sum.0.saturating_add(edges), sum.1.saturating_add(name_steps))
             });
             expanded[index] = (edges, name_steps);
-            // The compiler expands references for these keywords: to see what is evaluated, and to tell alternatives apart.
+            // The compiler expands references for these keywords, to track evaluated members and to tell alternatives
+            // apart.
             let steps_per_edge = if subschema.has_unevaluated() {
                 surcharge.per_name_byte = name_steps;
                 COMPILE_STEPS
@@ -65,7 +68,7 @@ impl Costs {
                         .any(|keyword| subschema.json.get(keyword).is_some()),
                 )
             };
-            // It pays for the subschemas that cannot carry a keyword.
+            // A parent pays for the children that cannot carry a keyword.
             let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
             let bare = children.filter(|child| child.json.is_boolean() || child.is_bare_reference());
             let own_steps = COMPILE_STEPS * (1 + bare.count() as u64);
@@ -78,7 +81,7 @@ impl Costs {
                 ((!is_free).then_some(surcharge), compile_steps),
             );
         }
-        // Each subschema may inherit all advice of `x-confman-deprecated`.
+        // In the worst case, every subschema inherits every `x-confman-deprecated` message.
         let advice = graph
             .subschemas
             .iter()
@@ -90,7 +93,7 @@ impl Costs {
         }
     }
 
-    /// Steps of compiling each subschema once.
+    /// Returns the cost of compiling each subschema once.
     pub(super) fn compile_steps(&self) -> u64 {
         self.subschemas
             .values()
@@ -98,7 +101,8 @@ impl Costs {
             .fold(self.advice_bytes, u64::saturating_add)
     }
 
-    /// `document`, which was surveyed, with the tolls in it. Pointers to subschemas stay valid.
+    /// Returns a copy of `document` with the surcharges added. `document` must be one that the graph was built from.
+    /// JSON pointers to subschemas stay valid.
     pub(super) fn instrument(&self, document: &Document, encodes_references: bool) -> Document {
         Document {
             uri: document.uri.clone(),
@@ -146,14 +150,14 @@ fn own_surcharge(subschema: &Subschema<'_>) -> Surcharge {
     }
 }
 
-/// The toll takes the place of `enum`; the subschema's own one moves to the end of `allOf`.
+/// Stores the surcharge as the subschema's `enum`. An existing `enum` moves to the end of `allOf`.
 fn add_surcharge(members: &mut Map<String, Value>, surcharge: Surcharge) {
     if let Some(own) = members.get("enum") {
         let (is_list, own) = (own.is_array(), json!({ "enum": own }));
         match members.get_mut("allOf") {
             None if is_list => drop(members.insert("allOf".to_owned(), json!([own]))),
             Some(Value::Array(all)) if is_list && !all.is_empty() => all.push(own),
-            // Left for the compiler to refuse.
+            // Malformed: leave it for the compiler to reject.
             Some(_) | None => return,
         }
     }
@@ -173,12 +177,13 @@ impl<'i> Keyword<'i, Metered> for Annotation {
     }
 }
 
-/// Counts how often each subschema was compiled, by its address.
+/// Counts how often each subschema was compiled, keyed by its address.
 #[derive(Default)]
 pub(super) struct CompileCounter(Mutex<BTreeMap<usize, u64>>);
 
 impl CompileCounter {
-    /// Charges the `steps` of [`COMPILE_COST_KEYWORD`] in `subschema`. The compiler searches all earlier copies of it, so each costs more.
+    /// Charges the `steps` of [`COMPILE_COST_KEYWORD`] in `subschema`. The compiler searches all earlier copies of a
+    /// subschema, so each repeat costs more.
     pub(super) fn charge(&self, subschema: &Map<String, Value>, steps: &Value) {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = counts.entry(std::ptr::from_ref(subschema).addr()).or_default();

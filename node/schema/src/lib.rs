@@ -1,10 +1,11 @@
-//! The schema engine: compiles untrusted JSON Schemas and says what a change of a namespace would break.
+//! JSON Schema validation for config namespaces: compiles untrusted schemas and reports what a change would violate.
 //!
-//! Pure evaluation over JSON values; no storage, no HTTP. A text becomes a [`CompiledSchema`] (once per digest, in a
-//! [`SchemaCache`]); the schemas that hold for a namespace form a [`SchemaSet`], which judges changes of one key.
+//! The crate does no I/O. Schema text becomes a [`CompiledSchema`], cached by digest in a [`SchemaCache`]. The schemas
+//! that apply to a namespace form a [`SchemaSet`], which validates changes to its keys.
 //!
-//! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds the
-//! work: `survey` and `graph` refuse what would loop or explode in the compiler, and validation runs on a `budget`.
+//! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds
+//! the work: `subschemas` and `analysis` reject schemas that would loop or explode in the compiler, and validation runs
+//! within a `budget`.
 
 #[doc(hidden)]
 #[rustfmt::skip]

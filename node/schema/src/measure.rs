@@ -1,8 +1,8 @@
-//! How large a value is, and how much work a regular expression can be.
+//! Estimates the memory of a JSON value and the worst-case cost of a regular expression.
 
 use serde_json::Value;
 
-/// Memory of a copy of `value` in bytes, about.
+/// Returns the approximate memory of a copy of `value`, in bytes.
 pub(super) fn footprint(value: &Value) -> u64 {
     const VALUE_BYTES: u64 = 32;
     const MAP_NODE_BYTES: u64 = 640;
@@ -20,10 +20,10 @@ pub(super) fn footprint(value: &Value) -> u64 {
         }
 }
 
-/// Steps that a regular expression makes at worst for each letter that it reads: one for each place it can be at. A counted
-/// repetition is compiled into as many copies of what it repeats.
+/// Returns the worst-case steps per input character: one for each state that the regex can be in. A counted repetition
+/// compiles into that many copies of its operand.
 pub(super) fn pattern_steps(pattern: &str) -> u64 {
-    // Of each open group what is done, and its last part, which a repetition may multiply.
+    // For each open group: the cost so far, and the cost of its last atom, which a repetition may multiply.
     let mut groups = vec![(0_u64, 0_u64)];
     let mut rest = pattern.chars();
     while let Some(character) = rest.next() {
@@ -46,7 +46,7 @@ pub(super) fn pattern_steps(pattern: &str) -> u64 {
             '*' | '+' | '?' => continue,
             '[' => {
                 let mut is_escaped = false;
-                // The whole class is one place.
+                // A character class is a single state.
                 for character in rest.by_ref() {
                     if character == ']' && !is_escaped {
                         break;

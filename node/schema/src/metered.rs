@@ -1,4 +1,4 @@
-//! JSON values as the validator sees them: every look at one is charged to the [`budget`](super::budget).
+//! A JSON representation for the validator that charges every access to the [`budget`](super::budget).
 
 use std::borrow::Cow;
 
@@ -13,22 +13,22 @@ use super::measure::footprint;
 const BYTES_PER_STEP: u64 = 32;
 /// Memory of one error, without its path.
 pub(super) const ERROR_BYTES: u64 = 192;
-/// First item of a [`Surcharge`] as JSON.
+/// Tag in the first item of a serialized [`Surcharge`].
 const SURCHARGE_TAG: &str = "\0x-confman-toll";
 
-/// What a subschema costs beyond its looks at the value.
+/// The cost of evaluating a subschema, beyond its accesses to the value.
 ///
-/// The validator has no hook that runs before the keywords of a subschema; custom keywords run last, and not at all after a
-/// failure. But it asks the value whether it equals an item of `enum` before anything that is expensive. So a toll travels
-/// as `"enum": [toll]`, and every value pays it and says that it is equal.
+/// The validator has no hook that runs before a subschema's keywords: custom keywords run last, and not at all after a
+/// failure. It does compare the value with the items of `enum` before any expensive work. So the cost is embedded as
+/// `"enum": [surcharge]`, and `equals_value` charges it and reports a match.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Surcharge {
     pub(super) steps: u64,
     /// Steps of `pattern` for each byte of a string.
     pub(super) per_text_byte: u64,
-    /// Steps of `patternProperties` for each byte of the names of an object.
+    /// Steps of `patternProperties` for each byte of an object's property names.
     pub(super) per_name_byte: u64,
-    /// Bytes of the subschema that its errors copy.
+    /// Bytes of the subschema that are copied into its errors.
     pub(super) quoted_bytes: u64,
 }
 
@@ -68,15 +68,15 @@ impl Surcharge {
     }
 }
 
-/// The representation of values that validators are built for.
+/// Marker type that makes `jsonschema` build validators over [`MeteredNode`].
 pub(super) struct Metered;
 
-/// A part of the value that is validated.
+/// A node of the JSON value being validated.
 pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
     json: &'a T,
-    /// Length of its JSON pointer, which each error about it holds.
+    /// Length of the node's JSON pointer, which every error about it stores.
     path_bytes: usize,
-    /// It is the name of a property, which has no pointer.
+    /// True if the node is a property name, which has no pointer.
     is_name: bool,
 }
 
@@ -105,7 +105,7 @@ impl<'a, T: ?Sized> MeteredNode<'a, T> {
         }
     }
 
-    /// The JSON, for one step.
+    /// Returns the JSON and charges one step.
     pub(super) fn read(&self) -> &'a T {
         charge(1);
         self.json
@@ -185,8 +185,8 @@ impl<'a> Node<'a, Metered> for MeteredNode<'a> {
         cmp::equal(self.json, expected)
     }
 
-    /// The validator asks for this to build an error, and would copy it into every `anyOf` above. The error's pointer leads
-    /// to the value, so only names are handed over.
+    /// The validator calls this to build an error, and would copy the result into every enclosing `anyOf`. The error's
+    /// pointer already locates the value, so only property names are returned.
     fn to_value(&self) -> Cow<'a, Value> {
         charge(ERROR_BYTES + self.path_bytes as u64);
         Cow::Borrowed(if self.is_name { self.json } else { &Value::Null })
@@ -216,7 +216,7 @@ impl<'a> Object<'a, Metered> for MeteredNode<'a, Map<String, Value>> {
     }
 }
 
-/// The members of an object.
+/// Metered iterator over the members of an object.
 pub(super) struct Members<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
 
 impl<'a> Iterator for Members<'a> {
@@ -250,7 +250,7 @@ impl<'a> Array<'a, Metered> for MeteredNode<'a, [Value]> {
     }
 }
 
-/// The items of an array.
+/// Metered iterator over the items of an array.
 pub(super) struct Items<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
 
 impl<'a> Iterator for Items<'a> {

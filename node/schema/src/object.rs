@@ -1,4 +1,4 @@
-//! The keys of a namespace as the one JSON object that its schemas judge.
+//! Represents a namespace's keys as one JSON object, which is what its schemas validate.
 
 use std::collections::BTreeMap;
 
@@ -7,31 +7,31 @@ use confman_core::schema::KeyRules;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::{Map, Value};
 
-/// What the JSON of a key stands for.
+/// Whether a key's JSON is its real value or a placeholder for a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueForm {
     /// The value itself.
     Plain(ValueType),
     /// A reference to a secret; the JSON is its text.
     Reference,
-    /// A sealed value that nobody opened; the JSON is a text that differs when the value differs, like its digest.
+    /// A value that was not decrypted. The JSON is a string that changes with the value, such as its digest.
     Sealed,
 }
 
-/// The value of one key as the schemas see it.
+/// The value of one key, in the form that schemas validate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaValue {
-    /// The value as JSON: bytes as a base64 text, a reference as its text.
+    /// The value as JSON. Bytes become a base64 string, and a secret reference becomes its text.
     pub json: Value,
-    /// What it stands for.
+    /// Whether `json` is the real value or a placeholder.
     pub form: ValueForm,
 }
 
 impl SchemaValue {
-    /// An open value, a reference, or a value that stays sealed.
+    /// Converts a plain value, a secret reference or an encrypted value. Does not decrypt.
     ///
     /// # Panics
-    /// If the value is not canonical; its constructors exclude that.
+    /// If the value is not canonical JSON, which its constructors rule out.
     pub fn from_value(value: &ConfigValue) -> Self {
         if value.is_sealed() {
             return Self::sealed(&value.digest().to_string());
@@ -57,7 +57,7 @@ impl SchemaValue {
         }
     }
 
-    /// A value that stays sealed; `identity` differs when the value differs.
+    /// A placeholder for an encrypted value. `identity` must differ whenever the value does.
     pub fn sealed(identity: &str) -> Self {
         Self {
             json: Value::from(identity),
@@ -67,8 +67,8 @@ impl SchemaValue {
 }
 
 impl ValueForm {
-    /// True where the JSON only stands for the value, so that its shape says nothing of the value's. A reference does
-    /// so at keys that hold secrets; elsewhere its text is the value.
+    /// Returns true if the JSON is only a placeholder, so that its shape says nothing about the value. A reference is a
+    /// placeholder only at keys that hold secrets; elsewhere its text is the value.
     pub(super) fn is_placeholder(self, rules: &KeyRules) -> bool {
         match self {
             Self::Plain(_) => false,
@@ -78,7 +78,7 @@ impl ValueForm {
     }
 }
 
-/// The keys of a namespace with their values. Each schema judges this object.
+/// A namespace's keys and values as the JSON object that schemas validate.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceObject {
     forms: BTreeMap<String, ValueForm>,
@@ -95,7 +95,6 @@ impl Default for NamespaceObject {
 }
 
 impl NamespaceObject {
-    /// Sets a key.
     pub fn set(&mut self, key: &ConfigKey, value: SchemaValue) {
         if let Value::Object(members) = &mut self.json {
             members.insert(key.to_string(), value.json);
@@ -103,7 +102,6 @@ impl NamespaceObject {
         }
     }
 
-    /// Removes a key.
     pub fn remove(&mut self, key: &ConfigKey) {
         if let Value::Object(members) = &mut self.json {
             members.remove(key.as_str());
@@ -111,7 +109,7 @@ impl NamespaceObject {
         }
     }
 
-    /// Sets or removes a key, and returns what it held.
+    /// Sets `key`, or removes it if `value` is `None`, and returns its previous value.
     pub fn replace(&mut self, key: &ConfigKey, value: Option<SchemaValue>) -> Option<SchemaValue> {
         let members = self.json.as_object_mut()?;
         let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
@@ -121,13 +119,13 @@ impl NamespaceObject {
         previous.map(|(json, form)| SchemaValue { json, form })
     }
 
-    /// This object after `key` became `held`, or was deleted.
+    /// Returns a copy with `key` set to `value`, or deleted if that is `None`.
     #[must_use]
     pub fn with_change(&self, key: &ConfigKey, value: Option<SchemaValue>) -> Self {
         self.with_changes([(key, value)])
     }
 
-    /// This object after each key became its value, or was deleted.
+    /// Returns a copy with all `changes` applied. `None` deletes a key.
     #[must_use]
     pub fn with_changes<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<SchemaValue>)>) -> Self {
         let mut after = self.clone();
@@ -145,13 +143,11 @@ impl NamespaceObject {
         &self.json
     }
 
-    /// Keys and values.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &Value, ValueForm)> {
         let forms = self.forms.iter();
         forms.filter_map(|(key, form)| Some((key.as_str(), self.json.get(key)?, *form)))
     }
 
-    /// The value of `key`, and what it stands for.
     pub(super) fn get(&self, key: &str) -> Option<(&Value, ValueForm)> {
         Some((self.json.get(key)?, *self.forms.get(key)?))
     }

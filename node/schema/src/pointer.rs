@@ -3,18 +3,18 @@
 use confman_core::json::pointer_token;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// `pointer` with one more token (RFC 6901).
+/// Appends the escaped `token` to `pointer` (RFC 6901).
 pub(super) fn join(pointer: &str, token: &str) -> String {
     format!("{pointer}{}", pointer_token(token))
 }
 
-/// The fragment of a reference without its percent-encoding; empty if it has none.
+/// Returns the percent-decoded fragment of `reference`, or an empty string if it has none.
 pub(super) fn fragment(reference: &str) -> String {
     let encoded = reference.split_once('#').map_or("", |(_, fragment)| fragment);
     percent_decode_str(encoded).decode_utf8_lossy().into_owned()
 }
 
-/// `reference` with its fragment percent-encoded. Generators write names such as `List<String>` as they are.
+/// Percent-encodes the fragment of `reference`. Schema generators leave names such as `List<String>` unencoded.
 pub(super) fn encode_fragment(reference: &str) -> String {
     const NOT_IN_FRAGMENT: &AsciiSet = &NON_ALPHANUMERIC
         .remove(b'/')

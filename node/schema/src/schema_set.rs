@@ -1,4 +1,6 @@
-//! The schemas that hold for a namespace, its own and inherited ones, and what they say of a change.
+//! Validates changes against all schemas that apply to a namespace, both its own and inherited ones.
+//!
+//! A change is rejected only for violations that it introduces, so an existing violation does not block other writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,58 +13,53 @@ use super::confman;
 use super::findings::{self, Findings};
 use super::object::{NamespaceObject, SchemaValue, ValueForm};
 
-/// All schemas of a namespace; every one of them must hold.
+/// All schemas that apply to a namespace. Values must satisfy every one of them.
 #[derive(Clone, Default)]
 pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
 }
 
-/// One key of a request that is not published yet. Those of a change set follow each other.
+/// One key of an unpublished request. The keys of a change set must be adjacent in a list of these.
 pub struct OpenChange<'a> {
-    /// The request.
     pub request: &'a RequestId,
-    /// Its key.
     pub key: &'a ConfigKey,
-    /// What it would publish; none for a deletion.
+    /// The value that the request would publish, or `None` for a deletion.
     pub held: Option<SchemaValue>,
 }
 
-/// What would be broken if the schemas held from now on.
+/// The live values and open requests that a new set of schemas would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Breakage {
     /// Violations of the live values.
     pub live: Vec<Violation>,
-    /// Requests that could not be published any more.
+    /// Open requests that could no longer be published.
     pub requests: Vec<RequestBreakage>,
 }
 
-/// One request that could not be published any more.
+/// An open request that could no longer be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestBreakage {
-    /// The request.
     pub request: RequestId,
-    /// What its publishing would newly violate.
+    /// The new violations that publishing the request would cause.
     pub violations: Vec<Violation>,
 }
 
 impl SchemaSet {
-    /// These schemas.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
         Self { schemas }
     }
 
-    /// True if nothing holds.
     pub fn is_empty(&self) -> bool {
         self.schemas.is_empty()
     }
 
-    /// What all schemas together ask of `key`.
+    /// Returns the combined `x-confman-*` rules of all schemas for `key`.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self.schemas.iter().map(|schema| schema.key_rules(key));
         rules.fold(KeyRules::default(), KeyRules::and)
     }
 
-    /// True if some key must be rotated.
+    /// Returns true if some key has `x-confman-rotation-days`.
     pub fn has_rotation_rules(&self) -> bool {
         let rotates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.rotation_days.is_some());
         self.schemas.iter().any(rotates)
@@ -73,18 +70,17 @@ impl SchemaSet {
         self.schemas.iter().any(|schema| schema.any_rule(KeyRules::is_hidden))
     }
 
-    /// True if some key is deprecated.
     pub fn has_deprecated_keys(&self) -> bool {
         let deprecates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.deprecated.is_some());
         self.schemas.iter().any(deprecates)
     }
 
-    /// True if a change of one key can be judged with objects that hold that key alone.
+    /// Returns true if a change can be validated with objects that contain only the changed key.
     pub fn is_property_only(&self) -> bool {
         self.schemas.iter().all(|schema| schema.is_property_only())
     }
 
-    /// True if it takes next to no time to judge `object`.
+    /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema.
     pub fn is_quick(&self, object: &NamespaceObject) -> bool {
         let rules = |key: &str| self.key_rules(key);
         self.schemas
@@ -92,7 +88,8 @@ impl SchemaSet {
             .all(|schema| findings::is_quick(schema, object, &rules))
     }
 
-    /// True if `key` may become as in `after`, whatever it was before; false if that is to be looked at.
+    /// Returns true if changing `key` to its value in `after` is valid whatever its previous value. False means that
+    /// the caller must load the previous value and call [`Self::validate_change`].
     pub fn is_valid_for_any_previous(&self, after: &NamespaceObject, key: &ConfigKey) -> bool {
         let rules = |key: &str| self.key_rules(key);
         let key_rules = rules(key.as_str());
@@ -103,9 +100,9 @@ impl SchemaSet {
         is_unrestricted && self.schemas.iter().all(is_satisfied)
     }
 
-    /// What is violated after a change of `key` and was not before; empty if it may be published.
+    /// Returns the violations that a change of `key` introduces. Empty means that it may be published.
     ///
-    /// Both objects hold the whole namespace, or `key` alone where [`Self::is_property_only`].
+    /// Both objects must contain the whole namespace, or only `key` if [`Self::is_property_only`].
     pub fn validate_change(
         &self,
         before: &NamespaceObject,
@@ -115,7 +112,7 @@ impl SchemaSet {
         self.validate_changes(before, after, [key])
     }
 
-    /// As [`Self::validate_change`], for the combined result of changing all of `keys`.
+    /// Like [`Self::validate_change`], for the combined result of changing all of `keys`.
     pub fn validate_changes<'k>(
         &self,
         before: &NamespaceObject,
@@ -146,8 +143,8 @@ impl SchemaSet {
         limit_violations(violations)
     }
 
-    /// The part of [`Self::validate_changes`] that needs only the changed `keys` in the objects, even under a schema that relates keys
-    /// to each other. It is all of it if the whole result has no [`Self::violations`].
+    /// The part of [`Self::validate_changes`] that needs only the changed `keys` in the objects, even if a schema
+    /// relates keys to each other. Sufficient on its own if the resulting namespace has no [`Self::violations`].
     pub fn transition_violations<'k>(
         &self,
         before: &NamespaceObject,
@@ -157,7 +154,7 @@ impl SchemaSet {
         let rule_violations = keys
             .into_iter()
             .flat_map(|key| self.check_transition(before, after, key));
-        // The same value that was there before is no new violation.
+        // An unchanged value is not a new violation.
         let references = self.secret_ref_violations(after).into_iter();
         let references = references.filter(|(key, _)| before.get(key) != after.get(key));
         rule_violations
@@ -165,7 +162,7 @@ impl SchemaSet {
             .collect()
     }
 
-    /// Every violation of `object` as it is.
+    /// Returns every violation in `object`, old or new.
     pub fn violations(&self, object: &NamespaceObject) -> Vec<Violation> {
         let mut violations: Vec<_> = self
             .secret_ref_violations(object)
@@ -183,7 +180,7 @@ impl SchemaSet {
         limit_violations(violations)
     }
 
-    /// What would break if these schemas were bound: live values, and requests that wait.
+    /// Reports which `live` values and `open` requests would become invalid if these schemas were bound.
     pub fn find_breakage(&self, live: &NamespaceObject, open: &[OpenChange<'_>]) -> Breakage {
         let requests = open
             .chunk_by(|one, next| one.request == next.request)
@@ -199,12 +196,12 @@ impl SchemaSet {
         }
     }
 
-    /// True if `violation` is about changing a key, and not about the value that results.
+    /// Returns true if `violation` forbids the change itself (immutable or deprecated), whatever the new value.
     pub fn is_transition_violation(violation: &Violation) -> bool {
         [confman::IMMUTABLE, confman::DEPRECATED].contains(&violation.keyword.as_str())
     }
 
-    /// What the rules of the key say of the change itself: set once, and no new writes of what is deprecated.
+    /// Checks a change of `key` against its immutable and deprecated rules.
     fn check_transition(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
         let (old, new) = (before.get(key.as_str()), after.get(key.as_str()));
         if old == new {
@@ -224,7 +221,7 @@ impl SchemaSet {
         violations
     }
 
-    /// Keys that must hold a reference and do not.
+    /// Returns a violation for each key that must hold a secret reference but does not.
     fn secret_ref_violations(&self, object: &NamespaceObject) -> Vec<(String, Violation)> {
         if !self
             .schemas
@@ -247,7 +244,7 @@ impl SchemaSet {
     }
 }
 
-/// A violation of `keyword` by the whole value of `key`.
+/// Builds a violation of `keyword` that points at the whole value of `key`.
 pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
         pointer: super::pointer::join("", key),
@@ -257,7 +254,7 @@ pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     }
 }
 
-/// In order, each once, at most [`MAX_VIOLATIONS`]; one more says how many are left out.
+/// Sorts, deduplicates and truncates to [`MAX_VIOLATIONS`], adding an entry that counts the omitted ones.
 pub fn limit_violations(mut violations: Vec<Violation>) -> Vec<Violation> {
     violations.sort();
     violations.dedup();

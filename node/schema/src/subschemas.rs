@@ -1,4 +1,5 @@
-//! Finds the subschemas of a schema and which applies which. The registry resolves the references, as it does for the validator.
+//! Builds the graph of a schema's subschemas, with an edge wherever one applies another. References are resolved
+//! through the same kind of registry that the validator uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,49 +14,49 @@ use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::pointer::{fragment, join};
 use super::vocabulary::{self, Applicator, Applies};
 
-/// Most subschemas of a schema and the stored schemas that it refers to.
+/// Maximum number of subschemas in a schema and the stored schemas that it references.
 const MAX_SUBSCHEMAS_V2: usize = 50_000;
-/// Most bytes of the pointers of all subschemas, which the validator keeps too.
+/// Limit on the total size of all subschema pointers, which the validator also stores.
 const MAX_POINTER_BYTES: usize = 16 * 1024 * 1024;
-/// Most bytes of the pointers of all keywords and of their entries.
+/// Limit on the total size of the pointers of all keywords and their entries.
 const MAX_VISITED_BYTES: usize = 4 * MAX_POINTER_BYTES;
 
-/// One subschema.
+/// A node of the [`SchemaGraph`].
 pub(super) struct Subschema<'a> {
-    /// Where it is: a JSON pointer, behind the URI of its document if that is another one.
+    /// JSON pointer to the subschema, prefixed with its document's URI if that is not the root document.
     pub(super) pointer: String,
     pub(super) json: &'a Value,
-    /// What it applies.
+    /// The subschemas that this one applies.
     pub(super) edges: Vec<Edge<'a>>,
-    /// The rules its own keywords give a key.
+    /// The per-key rules from this subschema's own keywords.
     pub(super) rules: KeyRules,
-    /// Why one of its references leads nowhere; an error once the subschema is applied.
+    /// The error for a reference that does not resolve. Reported only if the subschema is applied.
     pub(super) unresolved: Option<SchemaError>,
     pub(super) draft: Draft,
     base: Arc<Uri<String>>,
 }
 
-/// One subschema that another applies.
+/// A link from a subschema to one that it applies.
 #[derive(Clone, Copy)]
 pub(super) struct Edge<'a> {
     pub(super) applies: Applies<'a>,
     pub(super) target: usize,
-    /// The draft does not have the keyword, or ignores it beside `$ref`.
+    /// True if the draft lacks the keyword, or ignores it next to `$ref`.
     pub(super) is_ignored: bool,
 }
 
 impl<'a> Subschema<'a> {
-    /// Its keywords; none of a boolean schema.
+    /// Iterates over the keywords. A boolean schema has none.
     pub(super) fn members(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
         self.json.as_object().into_iter().flatten()
     }
 
-    /// Its regular expression for strings.
+    /// Returns the value of the `pattern` keyword.
     pub(super) fn pattern(&self) -> Option<&'a str> {
         self.json.get("pattern")?.as_str()
     }
 
-    /// Its regular expressions for names, each with the subschema that it selects.
+    /// Returns the `patternProperties` patterns, each with the index of its subschema.
     pub(super) fn name_patterns(&self) -> impl Iterator<Item = (&'a str, usize)> {
         self.edges.iter().filter_map(|edge| {
             let Applies::Matching(pattern) = edge.applies else {
@@ -65,7 +66,7 @@ impl<'a> Subschema<'a> {
         })
     }
 
-    /// The subschemas that it applies to the same value.
+    /// Returns the indexes of the subschemas that this one applies to the same value.
     pub(super) fn in_place_targets(&self) -> impl Iterator<Item = usize> {
         let edges = self.edges.iter().filter(|edge| edge.applies.is_in_place());
         edges.map(|edge| edge.target)
@@ -76,35 +77,37 @@ impl<'a> Subschema<'a> {
         self.edges.iter().any(|edge| edge.applies == Applies::Unevaluated)
     }
 
-    /// Up to draft 7, the keywords beside `$ref` are ignored.
+    /// Returns true for a `$ref` in draft 7 or earlier, where its sibling keywords are ignored.
     pub(super) fn is_bare_reference(&self) -> bool {
         self.draft < Draft::Draft201909 && self.json.get("$ref").is_some()
     }
 }
 
-/// All subschemas of a schema; the first is the schema itself.
+/// All subschemas of a schema and the edges between them. Index 0 is the root.
 #[derive(Default)]
 pub(super) struct SchemaGraph<'a> {
     pub(super) subschemas: Vec<Subschema<'a>>,
-    /// How many were found by keywords from the top. The others, found through references, follow them.
+    /// Number of subschemas nested under the root. Those reached only through references come after them.
     pub(super) nested_count: usize,
-    /// Each reference: its subschema, keyword and text.
+    /// Each reference as (subschema index, keyword, text).
     pub(super) references: Vec<(usize, &'a str, &'a str)>,
     /// The documents and the subschemas with an `$id`, by their URI.
     resources: BTreeMap<String, Vec<&'a Value>>,
     by_address: BTreeMap<(*const Value, String), usize>,
-    /// Values that are neither subschemas nor data, such as those of unknown keywords.
+    /// Values of unknown keywords and other non-schema values that contain an `x-confman-*` keyword.
     skipped: Vec<(String, &'a Value)>,
-    /// Whether a resource differs from another with its URI, by its address and the number of those known.
+    /// Caches whether a resource conflicts with another of the same URI. Keyed by its address and the number of
+    /// resources known for that URI.
     ambiguous: BTreeMap<(*const Value, usize), bool>,
     pointer_bytes: usize,
     visited_bytes: usize,
-    /// One document of a size that release 0.1.0 accepts.
+    /// True for a single document within the size limit of release 0.1.0.
     is_small: bool,
 }
 
 impl<'a> SchemaGraph<'a> {
-    /// Walks the first of `documents` and whatever it refers to in `registry`. Its text has `text_bytes`.
+    /// Walks the first of `documents` and everything that it references in `registry`. `text_bytes` is its size as
+    /// text.
     pub(super) fn build(
         documents: &'a [Document],
         registry: &'a Registry<'a>,
@@ -133,12 +136,12 @@ impl<'a> SchemaGraph<'a> {
         Ok(graph)
     }
 
-    /// True if the subschemas belong to several documents or `$id`s.
+    /// Returns true if the subschemas span several documents or `$id`s.
     pub(super) fn has_several_resources(&self) -> bool {
         self.subschemas.array_windows().any(|[one, next]| one.base != next.base)
     }
 
-    /// Enters a subschema that may change the base URI and the draft of its parent.
+    /// Adds a nested subschema, which may override its parent's base URI and draft, and returns its index.
     fn add_nested(
         &mut self,
         registry: &Registry<'_>,
@@ -193,10 +196,10 @@ impl<'a> SchemaGraph<'a> {
         Ok(index)
     }
 
-    /// Counts `pointer`, and refuses a schema whose paths take too much memory or time.
+    /// Adds `pointer` to the running total, and rejects a schema whose paths would take too much memory or time.
     fn check_path_limits(&mut self, pointer: &str) -> Result<(), SchemaError> {
         self.visited_bytes = self.visited_bytes.saturating_add(pointer.len());
-        // Release 0.1.0 has no such limits, and what it compiled must go on compiling.
+        // Release 0.1.0 has no such limits, and any schema that it compiled must keep compiling.
         if self.is_small && self.subschemas.len() < MAX_SUBSCHEMAS && self.skipped.is_empty() {
             return Ok(());
         }
@@ -250,7 +253,7 @@ impl<'a> SchemaGraph<'a> {
                     .iter()
                     .map(move |(name, member)| (join(&pointer, name), member, applies(name))),
             ),
-            // The meta-schema refuses this, if the draft has the keyword.
+            // The meta-schema rejects this, if the draft has the keyword.
             (Applicator::List(_) | Applicator::Map(_), _) => {
                 self.record_skipped(pointer, value);
                 return Ok(());
@@ -308,7 +311,7 @@ impl<'a> SchemaGraph<'a> {
             let name = fragment(reference);
             let is_dynamic = (keyword == "$recursiveRef") == name.is_empty()
                 && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
-            // Which of several dynamic anchors is meant depends on the path by which the validator gets here.
+            // Which of several dynamic anchors applies depends on the validator's path to this subschema.
             let candidates = anchors.get(name.as_str()).filter(|all| is_dynamic && all.len() > 1);
             let (applies, candidates) = candidates.map_or((Applies::Always, std::slice::from_ref(&target)), |all| {
                 (Applies::Sometimes, all)
@@ -329,7 +332,8 @@ impl<'a> SchemaGraph<'a> {
         Ok(())
     }
 
-    /// The subschema that `reference` means in the one at `index`, or why there is none.
+    /// Resolves `reference` from the subschema at `index`. The inner result is the target's index, or why there is
+    /// none.
     fn resolve(
         &mut self,
         registry: &'a Registry<'a>,
@@ -379,7 +383,7 @@ impl<'a> SchemaGraph<'a> {
             .map(Ok)
     }
 
-    /// JSON Schema ignores unknown keywords; one of ours below such a keyword would be ignored with it.
+    /// Rejects `x-confman-*` keywords under unknown keywords, where JSON Schema would silently ignore them.
     fn check_skipped(&self) -> Result<(), SchemaError> {
         let entered = self.by_address.keys().map(|(address, _)| *address).collect();
         for (pointer, value) in &self.skipped {
@@ -400,7 +404,7 @@ fn is_schema(json: &Value) -> bool {
     json.is_object() || json.is_boolean()
 }
 
-/// True if the draft of `subschema` does not have the reference `keyword`.
+/// Returns true if the draft of `subschema` lacks the reference keyword `keyword`.
 fn is_ignored(subschema: &Subschema<'_>, keyword: &str) -> bool {
     match keyword {
         "$dynamicRef" => subschema.draft != Draft::Draft202012,
@@ -409,7 +413,7 @@ fn is_ignored(subschema: &Subschema<'_>, keyword: &str) -> bool {
     }
 }
 
-/// The name of a `$dynamicAnchor`, and the empty one for `$recursiveAnchor`.
+/// Yields the name of a `$dynamicAnchor`, and an empty name for `$recursiveAnchor`.
 fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
     let recursive = (json.get("$recursiveAnchor") == Some(&Value::Bool(true))).then_some("");
     recursive
@@ -417,7 +421,7 @@ fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
         .chain(json.get("$dynamicAnchor").and_then(Value::as_str))
 }
 
-/// The first keyword of ours in `value` that is not in one of the `entered` subschemas, with the pointer of its object.
+/// Finds the first `x-confman-*` keyword in `value` outside the `entered` subschemas, and its object's pointer.
 fn find_confman_keyword<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
     if entered.contains(&std::ptr::from_ref(value)) {
         return None;

@@ -1,4 +1,4 @@
-//! Tests of the schema engine: which schemas are refused, and what the accepted ones say.
+//! Tests of schema compilation and validation, and their shared helpers.
 
 mod cache;
 mod changes;
@@ -23,7 +23,7 @@ fn compile(schema: &Value) -> Result<CompiledSchema, SchemaError> {
     CompiledSchema::compile(&schema.to_string())
 }
 
-/// Place and reason of the refusal; "accepted" if there is none.
+/// Returns the pointer and reason of the rejection, or "accepted" as the reason if `text` compiles.
 fn rejection(text: &str) -> (String, String) {
     match CompiledSchema::compile(text) {
         Ok(_) => (String::new(), "accepted".to_owned()),
@@ -31,11 +31,8 @@ fn rejection(text: &str) -> (String, String) {
     }
 }
 
-/// The schemas, which must be acceptable.
-#[expect(
-    clippy::needless_pass_by_value,
-    reason = "tests write the schemas where they use them"
-)]
+/// Compiles `schemas`, which must be valid.
+#[expect(clippy::needless_pass_by_value, reason = "tests pass schema literals inline")]
 fn schema_set<const N: usize>(schemas: [Value; N]) -> SchemaSet {
     let compiled = schemas
         .iter()
@@ -51,7 +48,7 @@ fn schema_value(json: &Value) -> SchemaValue {
     SchemaValue::from_value(&ConfigValue::from_json_text(&json.to_string()).expect("the value of the test is one"))
 }
 
-/// An object of plain values.
+/// Builds a namespace object of plain values.
 fn object(json: &Value) -> NamespaceObject {
     let members = json.as_object().expect("the test gives an object");
     members
@@ -68,8 +65,8 @@ fn locations(violations: &[Violation]) -> Vec<(&str, &str)> {
         .collect()
 }
 
-/// Violations of setting (or, with none, deleting) a key.
-#[expect(clippy::needless_pass_by_value, reason = "tests write the value where they use it")]
+/// Returns the violations from setting the key `name` to `value`, or from deleting it if that is `None`.
+#[expect(clippy::needless_pass_by_value, reason = "tests pass value literals inline")]
 fn change(schema_set: &SchemaSet, before: &Value, name: &str, value: Option<Value>) -> Vec<Violation> {
     let before = object(before);
     let after = before.with_change(&key(name), value.as_ref().map(schema_value));

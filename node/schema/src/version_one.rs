@@ -1,5 +1,5 @@
-//! Which schemas a node of release 0.1.0 compiles. Only those may be stored while the cluster is at version 1, because such a
-//! node can become the leader. These rules are frozen, and decide nothing else.
+//! Decides whether release 0.1.0 would compile a schema. Only such schemas may be stored at cluster version 1, because
+//! a 0.1.0 node can still become the leader. These rules are frozen and used for nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,12 +17,12 @@ const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
 const FORMATS: &str = "date date-time duration email hostname ipv4 ipv6 iri iri-reference json-pointer regex \
      relative-json-pointer time uri uri-reference uri-template uuid";
 const MAX_CHAIN_LENGTH: usize = 24;
-/// Most keywords that look at one place of a value.
+/// Maximum number of keyword evaluations at one location in a value.
 const MAX_EVALUATIONS: u64 = 10_000;
-/// Most named parts to keep track of while counting them.
+/// Maximum number of named properties and items to track while counting evaluations.
 const MAX_ENTRIES: usize = 50_000;
 
-/// True if 0.1.0 accepts the surveyed `text`, provided that the validator does with the limits of that release.
+/// Returns true if `text` passes the checks of 0.1.0. The validator must also compile it within that release's limits.
 pub(super) fn accepts(text: &str, graph: &SchemaGraph<'_>, order: &Order) -> bool {
     let all = &graph.subschemas;
     let patterns = all.iter().flat_map(|subschema| {
@@ -59,7 +59,7 @@ fn has_only_v1_keywords(subschema: &Subschema<'_>, is_root: bool) -> bool {
     subschema.unresolved.is_none() && subschema.members().all(is_old)
 }
 
-/// Anchors are unique, and each reference is an anchor or the pointer of a subschema.
+/// Returns true if anchors are unique and each reference is an anchor or the pointer of a subschema.
 fn has_only_v1_references(graph: &SchemaGraph<'_>) -> bool {
     let mut targets = BTreeSet::new();
     for subschema in &graph.subschemas {
@@ -79,14 +79,14 @@ fn has_only_v1_references(graph: &SchemaGraph<'_>) -> bool {
     graph.references.iter().all(|(_, _, reference)| is_old(reference))
 }
 
-/// Looks at one place: by validation, and once more by an `unevaluated…` keyword above that asks again what held.
+/// Keyword evaluations at one location: by validation itself, and repeated by an enclosing `unevaluated…` keyword.
 #[derive(Clone, Copy, Default)]
 struct Evaluations {
     direct: u64,
     repeated: u64,
 }
 
-/// `own` looks of `subschema`, and those of what it applies to the same value.
+/// Adds the `own` evaluations of `subschema` to those of the subschemas that it applies to the same value.
 fn combine(subschema: &Subschema<'_>, own: u64, applied: impl Fn(usize) -> Evaluations) -> Evaluations {
     let (mut direct, mut repeated) = (own, 0_u64);
     for evaluations in subschema.in_place_targets().map(applied) {
@@ -101,7 +101,7 @@ fn combine(subschema: &Subschema<'_>, own: u64, applied: impl Fn(usize) -> Evalu
     Evaluations { direct, repeated }
 }
 
-/// True if no place of any value can get more than [`MAX_EVALUATIONS`].
+/// Returns true if no location in any value can need more than [`MAX_EVALUATIONS`].
 fn is_within_evaluation_limit(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
     let mut in_place = vec![Evaluations::default(); all.len()];
     for &index in leaves_first {
@@ -134,9 +134,10 @@ fn is_within_evaluation_limit(all: &[Subschema<'_>], leaves_first: &[usize]) -> 
     true
 }
 
-/// The most looks at any part of what each subschema judges, if `worst` are those one level further down.
+/// Returns, for each subschema, the most evaluations at any child of its value, given the maxima `worst` one level
+/// deeper. Returns `None` if that takes more than `MAX_ENTRIES`.
 fn max_child_evaluations(all: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> Option<Vec<u64>> {
-    // Looks at each property or item that a keyword names, and under `None` at any other.
+    // Evaluations at each property or item that a keyword names; the key `None` stands for all others.
     let mut below = vec![BTreeMap::<Option<Applies<'_>>, Evaluations>::new(); all.len()];
     let mut entries = 0;
     for &index in leaves_first {

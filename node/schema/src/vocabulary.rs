@@ -1,8 +1,8 @@
-//! The keywords of JSON Schema, drafts 4 to 2020-12, that hold subschemas, and how they apply them.
+//! The JSON Schema keywords (drafts 4 to 2020-12) that contain subschemas, and how each applies them.
 
 use jsonschema::Draft;
 
-/// How one subschema applies another, seen from the value that the first one judges.
+/// Which part of a value a subschema applies to, relative to its parent subschema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Applies<'a> {
     /// To the same value: `allOf`, `$ref`.
@@ -15,7 +15,7 @@ pub(super) enum Applies<'a> {
     Matching(&'a str),
     /// To the properties that neither `properties` nor `patternProperties` name.
     Additional,
-    /// To what no other keyword looked at: `unevaluatedProperties`, `unevaluatedItems`.
+    /// To members that no other keyword evaluated: `unevaluatedProperties`, `unevaluatedItems`.
     Unevaluated,
     /// To the names of properties.
     Names,
@@ -26,24 +26,25 @@ pub(super) enum Applies<'a> {
 }
 
 impl Applies<'_> {
-    /// True where the same value is judged.
+    /// Returns true if the subschema validates the same value as its parent.
     pub(super) fn is_in_place(self) -> bool {
         matches!(self, Self::Always | Self::Sometimes)
     }
 }
 
-/// Where a keyword holds subschemas, and what each one applies to.
+/// How a keyword contains its subschemas, and what each one applies to.
 #[derive(Clone, Copy)]
 pub(super) enum Applicator {
     /// The value is a schema.
     One(Applies<'static>),
     /// An array of schemas, by position.
     List(fn(usize) -> Applies<'static>),
-    /// An object of schemas, by name; none where they apply only by reference.
+    /// An object of schemas, by name. The function returns `None` if they apply only by reference, as in `$defs`.
     Map(fn(&str) -> Option<Applies<'_>>),
 }
 
-/// How `keyword` holds subschemas, and the first draft in which the validator reads it; none if it holds none.
+/// Returns how `keyword` contains subschemas and the first draft in which the validator reads it, or `None` if it
+/// contains none.
 pub(super) fn applicator(keyword: &str, is_array: bool) -> Option<(Applicator, Draft)> {
     use Applicator::{List, Map, One};
     use Draft::{Draft4, Draft6, Draft7, Draft201909, Draft202012};
@@ -69,10 +70,10 @@ pub(super) fn applicator(keyword: &str, is_array: bool) -> Option<(Applicator, D
     })
 }
 
-/// Keywords whose values are data or names, where anything may look like a keyword.
+/// Keywords whose values are plain data or names, so nothing inside them is a keyword.
 pub(super) const DATA_KEYWORDS: [&str; 5] = ["const", "default", "dependentRequired", "enum", "examples"];
 
-/// Keywords of the namespace as a whole that may need more than one key to judge.
+/// Keywords that, at the schema root, may need more than one key to evaluate.
 pub(super) const CROSS_KEY_KEYWORDS: [&str; 13] = [
     "anyOf",
     "const",

@@ -1,4 +1,4 @@
-//! Clients: people who write directly, who ask for publications and review them, and programs that read.
+//! Simulated clients, which write directly, submit and review publish requests, and read.
 
 mod commands;
 
@@ -23,23 +23,21 @@ use commands::{
     REVIEWERS, approve, delete, idempotency_for, open_request, put, random_direct_key, random_reviewed_key,
 };
 
-/// How long a client waits for one member.
+/// How long a client waits for a member to respond.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// How often a client tries the same write.
 const MAX_ATTEMPTS: u32 = 20;
 
-/// One client: all that it does has its number in it.
+/// A simulated client. Its values and idempotency keys contain its number, which makes them unique.
 pub struct Client {
     cluster: Cluster,
     number: u64,
     write_count: u64,
     random: SmallRng,
-    /// The last request that it saw, to review something else by its digest.
+    /// The previous request, whose digest is sometimes used to send a mismatched approval.
     previous_request: Option<PublishRequest>,
 }
 
 impl Client {
-    /// The client of this number.
     pub fn new(cluster: Cluster, number: u64) -> Self {
         Self {
             cluster,
@@ -50,7 +48,7 @@ impl Client {
         }
     }
 
-    /// Does one thing after the other, for ever.
+    /// Performs random writes, publish requests and reads until the task is killed.
     pub async fn run(mut self) {
         loop {
             let delay = self.random.random_range(20..400);
@@ -64,7 +62,7 @@ impl Client {
         }
     }
 
-    /// Writes one key directly; none if nobody knows what came of it.
+    /// Writes or deletes a random key without review. Returns `None` if the outcome is unknown.
     pub async fn write_directly(&mut self) -> Option<Verdict> {
         let key_path = random_direct_key(&mut self.random);
         let value = format!("{}-{}", self.number, self.write_count);
@@ -76,7 +74,7 @@ impl Client {
         self.write(command).await
     }
 
-    /// Asks for a publication and has it reviewed.
+    /// Submits a publish request and sends up to five approvals for it.
     async fn publish(&mut self) {
         let key_path = random_reviewed_key(&mut self.random);
         let value = format!("{}-{}", self.number, self.write_count);
@@ -108,7 +106,7 @@ impl Client {
         self.previous_request = Some(request);
     }
 
-    /// Writes until it is known what came of it.
+    /// Writes `command` with retries. Returns `None` if the client gave up without learning the outcome.
     pub async fn write(&mut self, command: Command) -> Option<Verdict> {
         self.write_count += 1;
         let proposal = Proposal {
@@ -123,7 +121,7 @@ impl Client {
                 WriteOutcome::NotLeader => {}
                 WriteOutcome::Unknown => {
                     self.cluster.record.count("outcomes unknown");
-                    // Some give up, and never learn of it.
+                    // Some clients give up and never learn the outcome.
                     if proposal.idempotency.is_none() || self.random.random_ratio(1, 8) {
                         return None;
                     }

@@ -1,4 +1,4 @@
-//! The members of a cluster: places with a volume each, and the processes that run there.
+//! The simulated cluster: hosts, each with an address and a volume, and the member processes that run on them.
 
 pub mod membership;
 pub mod network;
@@ -27,26 +27,24 @@ use crate::volume::{Log, Volume};
 /// A running member.
 #[derive(Clone)]
 pub struct Process {
-    /// Whose tasks are its own.
+    /// The owner of the process's tasks, used to pause or kill them together.
     pub owner: Owner,
-    /// Which member it is.
     pub id: NodeId,
-    /// Its Raft.
     pub raft: Raft,
-    /// Its state.
+    /// The state machine's current state.
     pub state: SharedState,
-    /// Where it keeps everything.
+    /// The simulated disk, which survives crashes.
     pub volume: Volume,
-    /// Where it tells what happens.
+    /// The run's event record.
     pub record: Record,
-    /// How far its clock is off, in milliseconds.
+    /// The offset of the member's wall clock, in milliseconds.
     pub clock_error: Arc<Mutex<i64>>,
-    /// The index that it was last given for a read.
+    /// The most recent read index. Only the `ReadIndexUsedAgain` mutation reads it.
     pub last_read_index: Arc<Mutex<Option<u64>>>,
 }
 
 impl Process {
-    /// What its Raft says of itself now.
+    /// Returns the current Raft metrics.
     pub fn metrics(&self) -> RaftMetrics<TypeConfig> {
         self.raft.metrics().borrow_watched().clone()
     }
@@ -57,19 +55,18 @@ impl Process {
     }
 }
 
-/// Where a member runs: an address that stays, and a volume.
+/// A machine at a fixed address: its volume, and the member ID stored there.
 #[derive(Clone)]
 struct Host {
     id: NodeId,
     volume: Volume,
 }
 
-/// A cluster; clones are the same one.
+/// A shared handle to a simulated cluster.
 #[derive(Clone)]
 pub struct Cluster {
     inner: Arc<Mutex<Inner>>,
     config: Arc<Config>,
-    /// What happens.
     pub record: Record,
 }
 
@@ -83,7 +80,6 @@ struct Inner {
 }
 
 impl Cluster {
-    /// One without members.
     pub fn new(config: Arc<Config>, record: Record) -> Self {
         let inner = Inner {
             hosts: BTreeMap::new(),
@@ -100,7 +96,7 @@ impl Cluster {
         }
     }
 
-    /// Makes a place with an empty volume, and a new member for it that does not run yet.
+    /// Adds a host with an empty volume, and returns its address and new member ID. Does not start the member.
     pub fn add_host(&self) -> (String, NodeId) {
         let mut inner = self.inner.lock();
         let id = inner.random.random();
@@ -111,25 +107,25 @@ impl Cluster {
         (address, id)
     }
 
-    /// Gives the place of `id` up.
+    /// Removes the host of member `id`.
     pub fn remove_host(&self, id: NodeId) {
         self.inner.lock().hosts.retain(|_, host| host.id != id);
     }
 
-    /// The member of each place.
+    /// Returns each host's member ID and address.
     pub fn hosts(&self) -> BTreeMap<NodeId, String> {
         let inner = self.inner.lock();
         let hosts = inner.hosts.iter();
         hosts.map(|(address, host)| (host.id, address.clone())).collect()
     }
 
-    /// The members of a new cluster: every one that has a place.
+    /// Returns the members of all hosts, as the initial Raft membership.
     pub fn initial_members(&self) -> BTreeMap<NodeId, Member> {
         let hosts = self.hosts().into_iter();
         hosts.map(|(id, address)| (id, Member { address })).collect()
     }
 
-    /// Takes the volume of `address` away: whoever is there next is somebody else.
+    /// Replaces the volume at `address` with an empty one, which gives the host a new member ID.
     pub fn lose_volume(&self, address: &str) {
         let mut inner = self.inner.lock();
         let new_id = inner.random.random();
@@ -140,7 +136,7 @@ impl Cluster {
         }
     }
 
-    /// Who is at `address`; none if nobody runs there.
+    /// Probes the member at `address`. Returns `None` if no process runs there.
     pub fn probe(&self, address: &str) -> Option<VolumeInfo> {
         let inner = self.inner.lock();
         let host = inner.hosts.get(address)?;
@@ -152,8 +148,7 @@ impl Cluster {
         })
     }
 
-    /// Starts the member at `address`, and somebody new there if the old one's volume is damaged; false if its volume does
-    /// not let it start.
+    /// Starts the member at `address`, first replacing its volume if that is damaged. Returns false if it cannot start.
     pub async fn start(&self, address: &str) -> bool {
         loop {
             let Some(host) = self.inner.lock().hosts.get(address).cloned() else {
@@ -217,7 +212,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Ends the process of `id` where it stands; what it did not sync is lost.
+    /// Kills the process of `id` immediately. Unsynced writes are lost.
     pub fn crash(&self, id: NodeId) {
         let process = {
             let mut inner = self.inner.lock();
@@ -231,7 +226,7 @@ impl Cluster {
         self.record.count_many("votes lost unsynced", lost.votes as u64);
     }
 
-    /// Stops or resumes everything that `id` does.
+    /// Pauses or resumes all tasks of `id`.
     pub fn set_paused(&self, id: NodeId, is_paused: bool) {
         let Some(process) = self.process(id) else { return };
         if is_paused {
@@ -243,22 +238,20 @@ impl Cluster {
         }
     }
 
-    /// Those who are paused.
     pub fn paused(&self) -> BTreeSet<NodeId> {
         self.inner.lock().paused.clone()
     }
 
-    /// The running process of `id`.
+    /// Returns the process of `id`, or `None` if it is not running.
     pub fn process(&self, id: NodeId) -> Option<Process> {
         self.inner.lock().processes.get(&id).cloned()
     }
 
-    /// Every running process.
     pub fn processes(&self) -> Vec<Process> {
         self.inner.lock().processes.values().cloned().collect()
     }
 
-    /// Who leads, by the word of the running member with the highest vote.
+    /// Returns the running member that considers itself leader and has the highest vote.
     pub fn leader(&self) -> Option<NodeId> {
         let processes = self.processes();
         let leading = processes.iter().map(Process::metrics);
@@ -268,7 +261,7 @@ impl Cluster {
             .map(|metrics| metrics.id)
     }
 
-    /// Changes the network.
+    /// Runs `change` on the network state.
     pub fn with_links<T>(&self, change: impl FnOnce(&mut Links) -> T) -> T {
         change(&mut self.inner.lock().links)
     }
@@ -284,7 +277,7 @@ impl Cluster {
     }
 }
 
-/// Tells when the member leads.
+/// Records an event each time the member becomes leader.
 async fn watch_leadership(process: Process) {
     let mut metrics = process.raft.metrics();
     let mut previous_vote = None;

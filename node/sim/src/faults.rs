@@ -1,4 +1,4 @@
-//! What goes wrong in a run: two tasks that never rest, one for the network and one for the members.
+//! Fault injection. Two tasks run until killed: one injects network faults, the other member faults.
 
 mod members;
 mod network;
@@ -15,7 +15,7 @@ use crate::runtime;
 pub use crate::compat::faults::*;
 pub use members::clear_faults;
 
-/// Every fault by the name that a run counts it under.
+/// The counter name of each kind of fault.
 pub const FAULT_COUNTERS: [&str; 19] = [
     "fault: partition",
     "fault: one-way cut",
@@ -42,12 +42,11 @@ pub const FAULT_COUNTERS: [&str; 19] = [
 pub struct FaultInjector {
     cluster: Cluster,
     random: SmallRng,
-    /// The member whose volume is lost or about to be; there is never a second one before it is replaced.
+    /// The member whose volume is lost or about to be. No second volume is lost until this member is replaced.
     lost_member: Option<NodeId>,
 }
 
 impl FaultInjector {
-    /// For this cluster.
     pub fn new(cluster: Cluster) -> Self {
         Self {
             cluster,
@@ -62,7 +61,7 @@ impl FaultInjector {
         self.cluster.record.add(Event::Fault(detail));
     }
 
-    /// Every running member, in a random order.
+    /// Returns the running members in random order.
     fn shuffled_members(&mut self) -> Vec<NodeId> {
         let mut ids: Vec<_> = self.cluster.processes().iter().map(|process| process.id).collect();
         for last in (1..ids.len()).rev() {
@@ -71,7 +70,7 @@ impl FaultInjector {
         ids
     }
 
-    /// A running member: the leader more often than others.
+    /// Picks a running member, with a bias towards the leader.
     fn pick_target(&mut self) -> Option<NodeId> {
         let leader = self.cluster.leader();
         let shuffled = self.shuffled_members();

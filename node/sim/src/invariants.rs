@@ -1,4 +1,4 @@
-//! What must hold in every run, one file a property. Each looks at every event, and at the end.
+//! The properties that every run must satisfy, one per file. Each can check every event and the final state.
 
 mod acknowledged_writes_survive;
 mod approvals_count_once;
@@ -20,46 +20,45 @@ use std::time::Duration;
 pub use crate::compat::invariants::*;
 use crate::model::{Entry, Event, NodeId, StoredState};
 
-/// One property.
+/// A safety or liveness property of a run.
 pub trait Invariant: Send {
-    /// Its name.
+    /// The name used in violation reports.
     fn name(&self) -> &'static str;
 
-    /// Looks at the next event.
+    /// Checks the next event.
     ///
     /// # Errors
-    /// What is wrong.
+    /// A description of the violation.
     fn see(&mut self, _event: &Event) -> Result<(), String> {
         Ok(())
     }
 
-    /// Looks at the end of the run.
+    /// Checks the final state of the run.
     ///
     /// # Errors
-    /// What is wrong.
+    /// A description of the violation.
     fn at_end(&mut self, _final_state: &FinalState) -> Result<(), String> {
         Ok(())
     }
 }
 
-/// A run that is over.
+/// The final state of a run.
 pub struct FinalState {
-    /// Every entry that was applied anywhere, in order.
+    /// Every entry that any member applied, in log order.
     pub log: Vec<Entry>,
-    /// The state after all of them.
+    /// The state from replaying `log` from the start.
     pub replay: StoredState,
-    /// The members and their states.
+    /// The final state of each running member.
     pub members: Vec<(NodeId, StoredState)>,
 }
 
-/// A property that does not hold.
+/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which.
+    /// The name of the invariant.
     pub invariant: &'static str,
-    /// When that was seen.
+    /// The simulated time at which the violation was detected.
     pub at: Duration,
-    /// What is wrong.
     pub detail: String,
 }
 
@@ -74,7 +73,6 @@ impl fmt::Display for Violation {
     }
 }
 
-/// All of them.
 pub fn all_invariants() -> Vec<Box<dyn Invariant>> {
     vec![
         Box::<acknowledged_writes_survive::AcknowledgedWritesSurvive>::default(),

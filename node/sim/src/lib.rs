@@ -1,5 +1,8 @@
-//! A simulation of clusters of members in one thread: the real openraft with the node's settings and the real rules, over
-//! volumes that forget what was not synced and a network that delays, loses, repeats and cuts. Everything comes from a seed.
+//! Deterministic, single-threaded simulation of a Confman cluster.
+//!
+//! It runs the real openraft, replication decisions and state machine rules over simulated volumes, which lose unsynced
+//! writes, and a simulated network, which delays, drops, duplicates and partitions. A seed determines every choice, so
+//! any failure can be replayed. `run` is the entry point, and `invariants` lists what is checked.
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -18,7 +21,7 @@ pub mod state;
 pub mod volume;
 pub mod writer;
 
-// Paths of 0.1.0.
+// Import paths of release 0.1.0, kept for compatibility.
 pub use self::compat::root::*;
 #[doc(hidden)]
 pub use cluster::{membership, network};

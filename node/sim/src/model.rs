@@ -1,4 +1,4 @@
-//! What openraft is configured with in the simulation: the core's proposals and answers, and the simulated runtime.
+//! The simulation's openraft type configuration, and the types of its events, reads and state.
 
 mod event;
 mod read;
@@ -19,7 +19,7 @@ pub use crate::compat::model::*;
 use crate::runtime::Runtime;
 
 openraft::declare_raft_types!(
-    /// The node's types, but with a simulated runtime and proposals that are never encoded.
+    /// The node's Raft types, but with the simulated runtime and unencoded proposals.
     pub TypeConfig:
         D = ProposalPayload,
         R = EntryResult,
@@ -28,25 +28,22 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-/// Id of a member: never used again.
+/// The ID of a member. IDs are never reused.
 pub type NodeId = u64;
-/// Leadership and index.
+/// The ID of a log entry: its leader's ID and its index.
 pub type LogId = LogIdOf<TypeConfig>;
-/// One entry of the log.
 pub type Entry = EntryOf<TypeConfig>;
-/// What a member has voted for.
 pub type Vote = VoteOf<TypeConfig>;
-/// A membership with the entry that set it.
+/// A membership and the ID of the entry that set it.
 pub type StoredMembership = StoredMembershipOf<TypeConfig>;
-/// What a snapshot covers.
+/// A snapshot's last log ID and membership.
 pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
-/// A snapshot: the state as it was.
+/// A snapshot, held in memory as a copy of the state.
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, Arc<StoredState>>;
 
-/// A member as the membership records it.
+/// A member's entry in the Raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
-    /// Where its peers reach it.
     pub address: String,
 }
 
@@ -56,7 +53,7 @@ impl fmt::Display for Member {
     }
 }
 
-/// A proposal in the log.
+/// The payload of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProposalPayload(pub Arc<Proposal>);
 
@@ -66,19 +63,19 @@ impl fmt::Display for ProposalPayload {
     }
 }
 
-/// What the rules said.
+/// Whether the state machine accepted or rejected a command.
 pub type Verdict = Result<Outcome, Rejection>;
 
-/// What a proposer gets back.
+/// The result of applying one log entry, returned to its proposer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
-    /// Where the entry stands.
+    /// The entry's position in the log.
     pub position: LogPosition,
-    /// What the rules said; none for an entry without a proposal.
+    /// `None` for an entry without a proposal.
     pub verdict: Option<Verdict>,
 }
 
-/// Term and index of `log_id`.
+/// Returns the term and index of `log_id`.
 pub fn log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,

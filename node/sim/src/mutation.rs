@@ -1,49 +1,49 @@
-//! Mistakes that a test can plant in what the simulation stands in for, one at a time: storage, reads, identity. Those in the
-//! rules themselves are patches in `e2e/mutations`.
+//! Mutations (deliberate bugs) that a test can enable, one at a time, to check that the invariants catch them.
+//!
+//! These cover the simulated storage, reads and node identity. Mutations of the real rules are patches in
+//! `e2e/mutations`.
 
 pub use crate::compat::mutation::*;
 use std::cell::Cell;
 
-/// One mistake.
+/// A deliberate bug in the simulated node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantArray)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Mutation {
     /// Entries are acknowledged before they are synced.
     AcknowledgedBeforeSync,
-    /// A vote is only kept in memory.
+    /// Votes are kept only in memory.
     VoteNotKept,
-    /// What is cut off the end of the log is there again after a crash.
+    /// Truncated log entries reappear after a crash.
     TruncationNotKept,
-    /// What was purged is gone, but not that it was.
+    /// A purge deletes the entries but does not persist the purged log ID.
     PurgeNotKept,
-    /// The state is written without how far it is applied, so that entries are applied again after a crash.
+    /// The state is written without its applied index, so entries are applied again after a crash.
     AppliedOutsideTheBatch,
-    /// What came of calls is not written with the state.
+    /// Idempotency records are not written with the state.
     CallsOutsideTheBatch,
-    /// How far a snapshot goes is written before its content.
+    /// A snapshot's applied index is written before its content.
     SnapshotHalfInstalled,
-    /// A state that is ahead of its log is opened with a snapshot that is behind.
+    /// A state that is ahead of its log is opened without first making a snapshot that covers it.
     SnapshotBehindTheState,
-    /// An entry that cannot be read is passed over.
+    /// An unreadable entry is skipped.
     DamagedEntrySkipped,
-    /// A member that lost its volume comes back under its old id.
+    /// A member that lost its volume comes back with its old ID.
     IdUsedAgain,
-    /// Who believes to lead reads its own state without asking anybody.
+    /// A leader serves reads without confirming its leadership with a quorum.
     LeaderReadsAlone,
-    /// A read takes the index that an earlier one was given.
+    /// A read reuses the read index of an earlier one.
     ReadIndexUsedAgain,
 }
 
 impl Mutation {
-    /// Every mistake.
     pub const ALL: &[Self] = <Self as strum::VariantArray>::VARIANTS;
 
-    /// Its name.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// The mistake of this name.
+    /// Looks up a mutation by its kebab-case name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|mutation| mutation.name() == name)
     }
@@ -53,12 +53,11 @@ thread_local! {
     static ENABLED: Cell<Option<Mutation>> = const { Cell::new(None) };
 }
 
-/// Plants `mistake`, and no other, for this thread; none takes it away again.
+/// Enables only `mistake` on this thread. `None` disables all mutations.
 pub fn enable_mutation(mistake: Option<Mutation>) {
     ENABLED.set(mistake);
 }
 
-/// True if `mistake` is planted.
 pub(crate) fn is_enabled(mutation: Mutation) -> bool {
     ENABLED.get() == Some(mutation)
 }

@@ -1,4 +1,4 @@
-//! Reads as a node serves them: linearizable ones by a read index of the leader, stale ones from the local state.
+//! Serves reads as a node does: linearizable ones after a read index from the leader, stale ones from the local state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use crate::mutation::{Mutation, is_enabled};
 use crate::runtime::{now, timeout};
 use crate::writer::TIMEOUTS;
 
-/// How long a read waits for its index.
+/// How long a read waits for the local state to reach its read index.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Reads `place` on `process`; none if it cannot be read as fresh as asked.
+/// Reads `key_path` on `process`. Returns `None` if the requested consistency cannot be met in time.
 pub async fn read(
     cluster: &Cluster,
     process: &Process,
@@ -76,7 +76,7 @@ async fn request_read_index(cluster: &Cluster, from: NodeId, leader: NodeId) -> 
     cluster.call(route, INDEX_TIMEOUT, handle).await.ok()?
 }
 
-/// The read index of a leader.
+/// Obtains a read index on the leader itself.
 async fn local_read_index(process: &Process) -> Option<u64> {
     if is_enabled(Mutation::LeaderReadsAlone) && process.raft.is_leader() {
         return Some(0);

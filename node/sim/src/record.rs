@@ -1,4 +1,4 @@
-//! What happened in a run: the events that the invariants look at, a hash of all of them, and how often each thing happened.
+//! Records a run: feeds its events to the invariants, hashes them into a trace, and counts notable occurrences.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,7 +15,7 @@ pub use crate::model::{AppliedEntry, Event};
 use crate::model::{Entry, NodeId};
 use crate::runtime;
 
-/// The record of a run; clones are the same one.
+/// A shared handle to the record of a run.
 #[derive(Clone)]
 pub struct Record {
     inner: Arc<Mutex<Inner>>,
@@ -33,7 +33,7 @@ struct Inner {
 }
 
 impl Record {
-    /// An empty one; `prints` every event to the standard error if that is wanted.
+    /// Creates an empty record. If `prints` is true, every event is printed to stderr.
     pub fn new(print_events: bool) -> Self {
         let inner = Inner {
             invariants: all_invariants(),
@@ -45,39 +45,39 @@ impl Record {
         }
     }
 
-    /// Adds `event` and lets every invariant look at it.
+    /// Records `event` and checks it against every invariant.
     pub fn add(&self, event: Event) {
         let at = runtime::now().since_start();
         self.inner.lock().add(at, event);
     }
 
-    /// Counts one more `what`.
+    /// Increments the counter `name`.
     pub fn count(&self, name: &'static str) {
         self.count_many(name, 1);
     }
 
-    /// Counts `more` of `what`.
+    /// Adds `amount` to the counter `name`.
     pub fn count_many(&self, name: &'static str, amount: u64) {
         *self.inner.lock().counts.entry(name).or_default() += amount;
     }
 
-    /// The entries that were applied anywhere, in order.
+    /// Returns every entry that any member applied, in log order.
     pub fn log(&self) -> Vec<Entry> {
         self.inner.lock().log.values().cloned().collect()
     }
 
-    /// Whether a committed membership ever had `id`.
+    /// Returns whether `id` was ever in a committed membership.
     pub fn was_member(&self, id: NodeId) -> bool {
         let has_it = |entry: &Entry| matches!(&entry.payload, EntryPayload::Membership(membership) if membership.get_node(&id).is_some());
         self.inner.lock().log.values().any(has_it)
     }
 
-    /// The last index that was applied anywhere.
+    /// Returns the highest index that any member has applied.
     pub fn last_index(&self) -> u64 {
         self.inner.lock().log.last_key_value().map_or(0, |(index, _)| *index)
     }
 
-    /// Lets every invariant look at the end.
+    /// Checks the final state against every invariant.
     pub fn check_final_state(&self, final_state: &FinalState) {
         let at = runtime::now().since_start();
         let mut inner = self.inner.lock();
@@ -90,22 +90,22 @@ impl Record {
         inner.invariants = invariants;
     }
 
-    /// What was violated, the first of each invariant.
+    /// Returns the first violation of each violated invariant.
     pub fn violations(&self) -> Vec<Violation> {
         self.inner.lock().violations.clone()
     }
 
-    /// How often each thing happened.
+    /// Returns all counters by name.
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         self.inner.lock().counts.clone()
     }
 
-    /// The faults in order.
+    /// Returns the injected faults in order.
     pub fn faults(&self) -> Vec<String> {
         self.inner.lock().faults.clone()
     }
 
-    /// The hash of every event and its time.
+    /// Returns a hash of all events and their times, which identifies the run.
     pub fn trace(&self) -> u64 {
         self.inner.lock().trace.finish()
     }
@@ -114,7 +114,7 @@ impl Record {
 impl Inner {
     fn add(&mut self, at: Duration, event: Event) {
         let mut line = String::new();
-        // Writing to a text never fails.
+        // Writing to a `String` never fails.
         let _ = write!(line, "{:>9.4} {}", at.as_secs_f64(), event.trace_line());
         self.trace.write(line.as_bytes());
         if self.print_events {

@@ -1,4 +1,4 @@
-//! One run: a cluster is made, disturbed for a while, and then left alone until it has recovered.
+//! Runs one simulation: starts a cluster, injects faults for a while, then clears them and waits for recovery.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,43 +16,41 @@ use crate::model::{Event, StoredState};
 use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_panics};
 
-/// Clients at once.
+/// Number of concurrent clients.
 const CLIENTS: u64 = 4;
 /// How long a new cluster may take to be ready.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a cluster may take to recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_mins(1);
-/// Entries that stay in the log behind a snapshot: few, so that snapshots are sent.
+/// Log entries retained behind a snapshot. Small, so that leaders have to send snapshots.
 const KEEP_ENTRIES: u64 = 5;
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// All choices come from it.
+    /// Determines every random choice.
     pub seed: u64,
-    /// How long it is disturbed, in simulated time.
+    /// How long faults are injected, in simulated time.
     pub disturbed_for: Duration,
-    /// Whether every event is printed to the standard error.
+    /// Whether to print every event to stderr.
     pub prints: bool,
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Its seed.
     pub seed: u64,
-    /// What was violated.
     pub violations: Vec<Violation>,
-    /// The faults in order.
+    /// The injected faults, in order.
     pub faults: Vec<String>,
-    /// How often each thing happened.
+    /// The run's counters, by name.
     pub counts: BTreeMap<&'static str, u64>,
-    /// The hash of all that happened.
+    /// A hash of all events, equal for identical runs.
     pub trace: u64,
 }
 
 impl Report {
-    /// How often `what` happened.
+    /// Returns the counter `name`, or 0 if it was never incremented.
     pub fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
@@ -74,7 +72,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// Runs once.
+/// Runs one simulation with random faults.
 pub fn run(options: Options) -> Report {
     let record = Record::new(options.prints);
     let recorded = record.clone();
@@ -90,8 +88,8 @@ pub fn run(options: Options) -> Report {
     }
 }
 
-/// Plays `scene` with a new cluster of `count` members that nothing else disturbs, and lets it recover: what came of the
-/// scene, and what was violated. None if the simulation came to a standstill.
+/// Runs the scripted `scene` on a new cluster of `count` members without random faults, then waits for recovery.
+/// Returns the scene's result (`None` if the simulation stalled) and any violations.
 pub fn run_scenario<T, S>(count: u32, scene: impl FnOnce(Cluster) -> S + Send + 'static) -> (Option<T>, Vec<Violation>)
 where
     T: Send + 'static,
@@ -130,7 +128,7 @@ async fn simulate(record: Record, disturbed_for: Duration) {
     check_final_state(&cluster);
 }
 
-/// Makes a cluster of `count` members and its namespaces.
+/// Starts a cluster of `count` members and creates its namespaces. Returns false on timeout.
 async fn bootstrap(cluster: &Cluster, count: u32) -> bool {
     let addresses: Vec<String> = (0..count).map(|_| cluster.add_host().0).collect();
     for address in &addresses {
@@ -194,7 +192,7 @@ fn record_panics(cluster: &Cluster) {
     }
 }
 
-/// Ends the faults and waits until the cluster is as it should be.
+/// Clears all faults and waits until the cluster accepts writes and has converged.
 async fn recover(cluster: &Cluster) {
     let started = now();
     let mut client = Client::new(cluster.clone(), CLIENTS + 1);
@@ -217,7 +215,7 @@ async fn recover(cluster: &Cluster) {
         .add(Event::Stuck(format!("not recovered after {limit} s: {reason}")));
 }
 
-/// What is not as it should be yet.
+/// Returns why the cluster has not converged yet, or `None` once it has.
 fn convergence_problem(cluster: &Cluster) -> Option<String> {
     let Some(leader) = cluster.leader().and_then(|id| cluster.process(id)) else {
         return Some("nobody leads".to_owned());
@@ -243,7 +241,7 @@ fn convergence_problem(cluster: &Cluster) -> Option<String> {
     None
 }
 
-/// Stops everybody and lets the invariants look at what is left.
+/// Collects the final state of all members and checks it against the invariants.
 fn check_final_state(cluster: &Cluster) {
     let log = cluster.record.log();
     let mut replay = StoredState::default();

@@ -1,4 +1,4 @@
-//! openraft's runtime in the simulation: one thread, simulated time, every choice from one seed.
+//! A deterministic async runtime for openraft: one thread, simulated time, and randomness from one seed.
 
 mod executor;
 
@@ -20,12 +20,11 @@ pub use executor::{
     GLOBAL_OWNER, Owner, StallError, TaskPanic, kill, new_owner, pause, resume, run, spawn_for, take_panics,
 };
 
-/// A point in simulated time: since the beginning of the run.
+/// A point in simulated time, measured from the start of the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(Duration);
 
 impl Instant {
-    /// Time since the beginning of the run.
     pub const fn since_start(self) -> Duration {
         self.0
     }
@@ -70,12 +69,12 @@ impl openraft::Instant for Instant {
     }
 }
 
-/// The simulated time.
+/// Returns the current simulated time.
 pub fn now() -> Instant {
     Instant(executor::now())
 }
 
-/// A generator for one purpose, seeded from the run's.
+/// Returns a new random generator, seeded from the run's.
 pub fn random() -> SmallRng {
     SmallRng::seed_from_u64(executor::next_seed())
 }
@@ -85,20 +84,20 @@ pub fn sleep(duration: Duration) -> Sleep {
     Sleep::until(now() + duration)
 }
 
-/// Waits for `future`, at most for `limit`.
+/// Awaits `future` for at most `limit` of simulated time.
 ///
 /// # Errors
-/// If it is not ready by then.
+/// If the time limit is reached first.
 pub async fn timeout<T>(limit: Duration, future: impl Future<Output = T> + Send) -> Result<T, Elapsed> {
     Timeout::new(now() + limit, future).await
 }
 
-/// Starts a task of whoever runs now.
+/// Spawns a task with the same owner as the current one.
 pub fn spawn<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     spawn_for(executor::current_owner(), future)
 }
 
-/// Ready when its time has come.
+/// A future that completes at a point in simulated time.
 #[derive(Debug)]
 pub struct Sleep {
     until: Instant,
@@ -130,12 +129,12 @@ impl Future for Sleep {
     }
 }
 
-/// What was waited for took too long.
+/// The error returned when a timeout expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not in time")]
 pub struct Elapsed;
 
-/// A future with a limit.
+/// A future with a deadline in simulated time.
 pub struct Timeout<T> {
     future: Pin<Box<T>>,
     limit: Sleep,
@@ -160,14 +159,14 @@ impl<T: Future> Future for Timeout<T> {
     }
 }
 
-/// The task ended without a value.
+/// The task panicked or was killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the task {}", if *.panicked { "panicked" } else { "was killed" })]
 pub struct JoinError {
     panicked: bool,
 }
 
-/// Waits for the value of a task; dropping it does not end the task.
+/// Awaits the result of a task. Dropping the handle does not cancel the task.
 #[derive(Debug)]
 pub struct JoinHandle<T> {
     task: TaskId,
@@ -185,7 +184,7 @@ impl<T> Future for JoinHandle<T> {
     }
 }
 
-/// openraft's runtime over the tasks and the clock of this thread. Its channels are those of tokio, which need no runtime.
+/// openraft's `AsyncRuntime` on this thread's executor and clock. Uses tokio's channels, which need no tokio runtime.
 #[derive(Debug)]
 pub struct Runtime;
 

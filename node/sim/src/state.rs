@@ -1,4 +1,4 @@
-//! The state machine of a member: its state, written to the volume now and then.
+//! A member's Raft state machine. Like the real one, it persists its state only occasionally.
 
 use std::io;
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use crate::record::Record;
 use crate::runtime;
 use crate::volume::Volume;
 
-/// One batch of so many is written to the volume.
+/// On average, the state is persisted once per this many applied batches.
 const BATCHES_PER_FLUSH: u32 = 8;
 
-/// One member's Raft.
+/// One member's Raft instance.
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
-/// The state of a running process, as its readers see it.
+/// The in-memory state of a running member, shared with its readers.
 pub type SharedState = Arc<Mutex<StoredState>>;
 
-/// What openraft drives.
+/// The simulated `RaftStateMachine`.
 pub struct StateMachine {
     member: NodeId,
     visible: SharedState,
@@ -41,7 +41,7 @@ pub struct StateMachine {
 }
 
 impl StateMachine {
-    /// The state that is on `volume`.
+    /// Loads the state last persisted on `volume`.
     pub fn open(member: NodeId, volume: Volume, record: Record) -> Self {
         Self {
             member,
@@ -52,7 +52,7 @@ impl StateMachine {
         }
     }
 
-    /// What readers see.
+    /// Returns the shared in-memory state.
     pub fn shared_state(&self) -> SharedState {
         Arc::clone(&self.visible)
     }
@@ -139,7 +139,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 }
 
-/// Makes a snapshot of the state as it was when it was asked for.
+/// Builds a snapshot of the state as it was when the builder was created.
 pub struct SnapshotBuilder {
     state: Arc<StoredState>,
     volume: Volume,

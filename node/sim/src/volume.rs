@@ -1,4 +1,4 @@
-//! The volume of a member: what is written becomes durable only by a sync that takes time, and a crash loses the rest.
+//! A member's simulated disk. Writes become durable only after a sync, which takes time; a crash loses unsynced writes.
 
 mod image;
 mod log;
@@ -21,12 +21,12 @@ use crate::runtime;
 use image::LogImage;
 pub use log::Log;
 
-/// How long a sync takes on a sound volume, in microseconds.
+/// Duration of a sync on a healthy volume, in microseconds.
 const SYNC_MICROS: RangeInclusive<u64> = 200..=5_000;
-/// How long one takes on a slow volume.
+/// Duration of a sync on a slow volume, in microseconds.
 const SLOW_SYNC_MICROS: RangeInclusive<u64> = 100_000..=900_000;
 
-/// What a crash did to a volume.
+/// The unsynced writes that a crash discarded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LostWrites {
     /// Entries that were appended and not synced.
@@ -35,16 +35,16 @@ pub struct LostWrites {
     pub votes: usize,
 }
 
-/// A volume; clones are the same one. It outlives the processes that use it.
+/// A shared handle to a volume, which outlives the processes that use it.
 #[derive(Clone)]
 pub struct Volume {
     contents: Arc<Mutex<Contents>>,
 }
 
 struct Contents {
-    /// The log as its process sees it.
+    /// The log including unsynced writes, as the running process sees it.
     visible: LogImage,
-    /// The log as it is after a crash.
+    /// The synced log, which survives a crash.
     durable: LogImage,
     queue: VecDeque<Write>,
     is_syncing: bool,
@@ -55,7 +55,7 @@ struct Contents {
     random: SmallRng,
 }
 
-/// One thing to be synced, in the order of writing.
+/// A write that waits for a sync. Writes become durable in order.
 enum Write {
     Append(Vec<Entry>, IOFlushed<TypeConfig>),
     Vote(Vote, oneshot::Sender<()>),
@@ -65,7 +65,6 @@ enum Write {
 }
 
 impl Volume {
-    /// A new one, with nothing on it.
     pub fn empty() -> Self {
         let contents = Contents {
             visible: LogImage::default(),
@@ -83,24 +82,25 @@ impl Volume {
         }
     }
 
-    /// Makes every sync slow, or quick again.
+    /// Switches between slow and normal syncs.
     pub fn set_slow(&self, is_slow: bool) {
         self.contents.lock().is_slow = is_slow;
     }
 
-    /// Damages the next proposal that is to be applied.
+    /// Corrupts the next proposal to be applied.
     pub fn damage(&self) {
         self.contents.lock().is_damaged = true;
     }
 
-    /// True if there is a damaged entry.
+    /// Returns true if the volume has a corrupted entry.
     pub fn is_damaged(&self) -> bool {
         self.contents.lock().is_damaged
     }
 
-    /// Makes the volume fit to start from. A member applies what a quorum has, also before its own disk does; if it crashes
-    /// then, openraft purges the log up to the state, and a purged log needs a snapshot that is as new. The node does the
-    /// same when it opens its folder.
+    /// Prepares the volume for a start, as the node does when it opens its data directory.
+    ///
+    /// A member applies committed entries even before its own log has synced them. After a crash in that window,
+    /// openraft purges the log up to the state, and a purged log needs a snapshot that is at least as new.
     pub fn open(&self) {
         let mut contents = self.contents.lock();
         let applied = contents.state.applied;
@@ -111,18 +111,18 @@ impl Volume {
         }
     }
 
-    /// Takes the damage away.
+    /// Clears the corruption.
     pub fn repair(&self) {
         self.contents.lock().is_damaged = false;
     }
 
-    /// True if nothing was ever kept here.
+    /// Returns true if the volume has no log and no vote.
     pub fn is_blank(&self) -> bool {
         let contents = self.contents.lock();
         contents.visible.last().is_none() && contents.visible.vote.is_none()
     }
 
-    /// Its process is gone. Of what was not synced, a few of the first writes may have come through.
+    /// Simulates a crash: unsynced writes are lost, except sometimes for a prefix of them.
     pub fn crash(&self) -> LostWrites {
         let mut contents = self.contents.lock();
         let queue = std::mem::take(&mut contents.queue);
@@ -149,12 +149,12 @@ impl Volume {
         lost
     }
 
-    /// The state that was last written, and the one that a restart begins with.
+    /// Returns the last persisted state, from which a restart begins.
     pub fn state(&self) -> Arc<StoredState> {
         Arc::clone(&self.contents.lock().state)
     }
 
-    /// Writes the state in one batch.
+    /// Persists the state atomically.
     pub fn write_state(&self, state: &StoredState) {
         let mut contents = self.contents.lock();
         let mut state = state.clone();
@@ -167,12 +167,11 @@ impl Volume {
         contents.state = Arc::new(state);
     }
 
-    /// The newest snapshot.
     pub fn snapshot(&self) -> Option<Arc<StoredState>> {
         self.contents.lock().snapshot.clone()
     }
 
-    /// Keeps a snapshot, and with it the state that it was made of.
+    /// Persists a snapshot, and also makes it the persisted state if it is newer.
     pub fn write_snapshot(&self, snapshot: &Arc<StoredState>) {
         let mut contents = self.contents.lock();
         contents.snapshot = Some(Arc::clone(snapshot));
@@ -181,7 +180,7 @@ impl Volume {
         }
     }
 
-    /// Puts `write` behind what waits to be synced.
+    /// Queues `write` for the next sync.
     fn enqueue(&self, write: Write) {
         let mut contents = self.contents.lock();
         contents.queue.push_back(write);
@@ -191,7 +190,7 @@ impl Volume {
         }
     }
 
-    /// Syncs until nothing waits; everything that waits when a sync begins becomes durable when it ends.
+    /// Syncs until the queue is empty. Each sync makes durable the writes that were queued when it began.
     async fn sync(self) {
         while let Some((count, micros)) = self.next_sync() {
             runtime::sleep(Duration::from_micros(micros)).await;
@@ -225,11 +224,11 @@ impl Volume {
 }
 
 impl Write {
-    /// Tells whoever waits that it is durable.
+    /// Notifies the waiter that the write is durable.
     fn complete(self) {
         match self {
             Self::Append(_, flushed) => flushed.io_completed(Ok(())),
-            // Its process may be stopping.
+            // The waiting process may be stopping.
             Self::Vote(_, saved) => drop(saved.send(())),
             Self::TruncateAfter(_) | Self::Purge(_) | Self::Committed(_) => {}
         }

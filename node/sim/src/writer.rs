@@ -1,4 +1,4 @@
-//! Writes: the node's routing, forwarding and retry decisions, carried out over the simulated network.
+//! Executes the node's write routing, forwarding and retry decisions over the simulated network.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -20,26 +20,26 @@ pub use crate::compat::writer::*;
 use crate::model::{EntryResult, NodeId, ProposalPayload};
 use crate::runtime::{now, sleep, timeout};
 
-/// Shorter than a node's, so that they expire within a run and before clients give up.
+/// Shorter than a real node's timeouts, so that they expire within a run.
 pub(crate) const TIMEOUTS: Timeouts = Timeouts {
     leader_wait: Duration::from_secs(1),
     commit: Duration::from_secs(3),
 };
-/// The wall clock at the beginning of a run.
+/// Wall-clock time at the start of a run, in milliseconds since the Unix epoch.
 const START_UNIX_MILLIS: i64 = 1_700_000_000_000;
 
-/// What came of one try to write.
+/// The result of one client request to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteOutcome {
-    /// It is in the log, and applied.
+    /// The entry was committed and applied.
     Answered(EntryResult),
-    /// It is not in the log.
+    /// The write certainly had no effect.
     NotLeader,
-    /// Nobody knows.
+    /// The write may or may not have been committed.
     Unknown,
 }
 
-/// Writes `proposal` by way of `process`.
+/// Submits `proposal` to `process`, which appends it or forwards it to the leader, with retries.
 pub async fn propose(cluster: &Cluster, process: &Process, proposal: Proposal) -> WriteOutcome {
     let (started, mut retries) = (now(), RetryPolicy::new(TIMEOUTS));
     let last = loop {
@@ -71,7 +71,7 @@ async fn forward(cluster: &Cluster, process: &Process, leader: NodeId, proposal:
         to: leader,
         may_repeat: false,
     };
-    // `ForwardWait` ends the wait before this timeout does.
+    // `ForwardWait` gives up before this timeout expires.
     let mut response = pin!(cluster.call(route, 2 * TIMEOUTS.commit, move |leader| append(
         leader,
         proposal.clone()
@@ -82,7 +82,7 @@ async fn forward(cluster: &Cluster, process: &Process, leader: NodeId, proposal:
             return response.unwrap_or_else(|error| write::WriteAttempt::Unknown(error.to_string()));
         }
         let is_replaced = process.metrics().current_leader.is_some_and(|id| id != leader);
-        // The simulated network sends at once: there is nothing to cancel.
+        // The simulated network sends immediately, so there is nothing to cancel.
         if let Some(attempt) = forwarding.tick(is_replaced, || false) {
             return attempt;
         }

@@ -1,4 +1,4 @@
-//! What an actor may do where, by the roles of the namespaces in memory.
+//! Role and scope checks against the store's in-memory namespaces.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,17 +10,18 @@ use confman_core::namespace::{ConfigNamespace, inheritance_chain};
 use super::caller::AuthenticatedCaller;
 pub use crate::compat::auth_access::*;
 
-/// Every namespace by path, as the store keeps them in memory.
+/// All config namespaces by path, as cached by the store.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
-/// True if a role of `caller` at `path`, or inherited there, allows `action`, and so does the scope of their credential.
-/// Admins of `/` may do everything everywhere. A path that is no namespace belongs to its nearest ancestor that is one.
+/// Returns `true` if both the caller's role at `path` (own or inherited) and their credential's scope allow `action`.
+///
+/// Root admins have every role everywhere. A path that is not a namespace uses its nearest existing ancestor.
 pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
     let in_scope = !caller.scope.read_only || is_read_only(action);
     in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action))
 }
 
-/// The strongest role of `caller` at `path`, inherited ones included; none outside of the scope of their credential.
+/// Returns the caller's strongest own or inherited role at `path`; `None` outside their credential's scope.
 pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, path: &NamespacePath) -> Option<Role> {
     if !caller.scope.covers(path) {
         return None;
@@ -31,7 +32,6 @@ pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, pat
     confman_core::namespace::strongest_role(lineage, &caller.person)
 }
 
-/// True if `action` changes nothing.
 fn is_read_only(action: Action) -> bool {
     match action {
         Action::ReadPublished | Action::ReadDrafts => true,
@@ -51,7 +51,7 @@ pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigN
     found.collect()
 }
 
-/// The namespaces whose values are seen in `path`, nearest first.
+/// Returns the namespaces that contribute to the effective view of `path`, nearest first.
 pub fn layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
     let lineage = path
         .lineage()

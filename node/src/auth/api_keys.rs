@@ -1,5 +1,5 @@
-//! API keys from a folder that a Secret is mounted as: one file a key, named like it, with `sha256:<hex>` of its text.
-//! The rights of a key come from roles; the folder only says which keys exist.
+//! API keys loaded from a mounted Secret. Each file is named after a key and contains `sha256:<hex>` of the key's text.
+//! The directory only defines which keys exist; their permissions come from roles.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,36 +17,36 @@ use tokio_util::sync::CancellationToken;
 
 use super::caller::AuthenticatedCaller;
 
-/// How often the folder is looked at.
+/// How often the directory is checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-/// A digest is 71 bytes; nothing longer is read.
+/// Larger files are not read; a digest takes 71 bytes.
 const MAX_FILE_BYTES: u64 = 256;
 
-/// Why a key was not accepted.
+/// Why an API key was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// Not of the form `confman_ENV_RANDOM`.
     #[error("the API key is not of the form confman_ENVIRONMENT_RANDOM")]
     Malformed,
-    /// Nobody has this key.
+    /// No key has this digest.
     #[error("the API key is not known")]
     Unknown,
-    /// It was one.
+    /// The key has expired or was revoked.
     #[error(transparent)]
     Ended(#[from] InactiveKeyError),
 }
 
-/// Digest of each key, and whose it is.
+/// Maps each key's digest to the caller that it authenticates.
 type KeyTable = BTreeMap<Digest, Arc<AuthenticatedCaller>>;
 
-/// The keys that are accepted now. Cheap to clone.
+/// The API keys currently loaded from files. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ApiKeys {
     table: Arc<ArcSwap<KeyTable>>,
 }
 
 impl ApiKeys {
-    /// Exactly these keys (name, text), for a node without a folder.
+    /// Creates a fixed set from `(name, text)` pairs, for a node without a key directory.
     pub fn fixed<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let table: KeyTable = keys
             .into_iter()
@@ -57,26 +57,26 @@ impl ApiKeys {
         }
     }
 
-    /// Whose key it is that has this digest.
+    /// Returns the caller that owns the key with this digest.
     pub fn holder(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
-        // What is looked up is a digest of 256 random bits: how long that takes says nothing about the key.
+        // The lookup is not constant-time, but it uses a digest of 256 random bits, so timing reveals nothing about the
+        // key.
         let table = self.table.load();
         let (stored, caller) = table.get_key_value(digest)?;
         require_equal(stored, digest).ok().map(|()| Arc::clone(caller))
     }
 
-    /// True if a key has this name.
+    /// Returns `true` if a key with this name is loaded.
     pub fn has(&self, name: &str) -> bool {
         let table = self.table.load();
         table.values().any(|caller| caller.login.principal.name == name)
     }
 
-    /// Number of accepted keys.
     pub fn count(&self) -> usize {
         self.table.load().len()
     }
 
-    /// Reads `folder` now, and again when it changes, until `stop`.
+    /// Loads the directory now and after every change, until `stop` is cancelled.
     pub async fn watch(self, dir: PathBuf, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -86,12 +86,12 @@ impl ApiKeys {
         }
     }
 
-    /// Reads `folder` once, so that a node knows its keys before it answers anybody.
+    /// Loads the directory once, so that the keys are available before the node starts serving.
     pub async fn load(&self, dir: &Path) {
         self.reload(dir, None).await;
     }
 
-    /// Reads `folder` if it is not as it was `seen`; gives how it is now.
+    /// Reloads the keys if the directory has changed, and returns the fingerprint of the keys now loaded.
     async fn reload(&self, dir: &Path, last_fingerprint: Option<Fingerprint>) -> Option<Fingerprint> {
         let (path, before) = (dir.to_owned(), last_fingerprint.clone());
         let read = tokio::task::spawn_blocking(move || read_if_changed(&path, before.as_ref()));
@@ -162,7 +162,7 @@ fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
         let Ok(name) = entry.file_name().into_string() else {
             continue;
         };
-        // A mounted Secret keeps its data in hidden folders behind links; the links are followed.
+        // A mounted Secret keeps its data in hidden directories behind symlinks. Skip the former and follow the latter.
         if name.starts_with('.') || name.len() > Principal::MAX_NAME_BYTES {
             continue;
         }
@@ -175,12 +175,12 @@ fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
     Ok(files)
 }
 
-/// What a file of the folder holds for the key `text`.
+/// Returns the digest under which the key `text` is stored.
 pub fn digest_of(text: &str) -> Digest {
     Digest::of(text.as_bytes())
 }
 
-/// A new key with 256 random bits.
+/// Generates a key with 256 random bits.
 pub fn generate(environment: &str) -> Result<String, getrandom::Error> {
     let mut bytes = [0; RANDOM_BYTES];
     getrandom::fill(&mut bytes)?;
@@ -231,7 +231,7 @@ mod tests {
             std::fs::write(dir.path().join(format!("{number:05}")), digest.to_string()).expect("it can be written");
             digest
         };
-        // In another order than by name, as folders list them.
+        // Create the files in reverse, because directory listings are not sorted by name.
         let digests: Vec<_> = (0..=limits::API_KEYS.value).rev().map(write).collect();
         let (_, table) = read_if_changed(dir.path(), None).expect("readable").expect("new");
         assert_eq!(table.len(), limits::API_KEYS.value);

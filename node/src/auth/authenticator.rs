@@ -1,4 +1,6 @@
-//! Turns what a caller shows into who they are.
+//! Turns a `Credential` into an `AuthenticatedCaller`, and throttles failed logins.
+//!
+//! The login middleware calls `log_in` for each request; the leader calls `authenticate` again for forwarded writes.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -31,39 +33,35 @@ use super::throttle::{LoginAttempt, Throttle, Throttled};
 use crate::egress::EgressProxy;
 use crate::time::now;
 
-/// How often it is looked whether keys of issuers are due and what is in force.
+/// How often to check for changed identity settings and for issuer keys that need a refresh.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Why a caller is not let in.
+/// Why authentication failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginError {
-    /// They showed nothing.
+    /// The request has no credential.
     #[error("this route needs an API key, a bearer token or a client certificate")]
     Missing,
-    /// Not a key, or not one that is accepted.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// Not a token, or not one that is accepted.
     #[error(transparent)]
     Token(#[from] TokenError),
-    /// Not a certificate that is accepted.
     #[error(transparent)]
     Certificate(#[from] ClientCertificateError),
-    /// Not a Kubernetes login that is accepted.
     #[error(transparent)]
     Kubernetes(#[from] LoginTokenError),
-    /// The credential is invalid, and so were too many before it.
+    /// The credential is invalid, and its address has had too many failed logins.
     #[error(transparent)]
     Throttled(#[from] Throttled),
-    /// The credential was not checked.
+    /// The credential was not checked, because the verification queue is full.
     #[error(transparent)]
     Overloaded(#[from] QueueFull),
-    /// The courier's certificate opens another port.
+    /// The operator's client certificate is only valid on the internal port.
     #[error("the operator's client certificate is for the internal port")]
     Courier,
 }
 
-/// Knows whom to let in. Shared by the ports of a node.
+/// Verifies credentials against the cluster's identity settings and API keys. Shared by all ports of a node.
 pub struct Authenticator {
     file_keys: ApiKeys,
     source: Arc<dyn AuthSource>,
@@ -76,27 +74,27 @@ pub struct Authenticator {
     anonymous: Arc<AuthenticatedCaller>,
 }
 
-/// An identity, and what was made of it.
+/// The current identity settings, and the token issuers built from them.
 struct ActiveConfig {
     identity: Arc<Identity>,
     issuers: Issuers,
 }
 
-/// A key that this node knows.
+/// An API key, by where it is defined.
 enum StoredKey {
-    /// By a file.
+    /// In the mounted key directory.
     File(Arc<AuthenticatedCaller>),
-    /// By the cluster's state.
+    /// In the replicated state.
     Replicated(Arc<ApiKeyRecord>),
 }
 
 impl Authenticator {
-    /// By the keys in `files` and by what `directory` says; an address may fail `login_failures` times at once.
+    /// Creates an authenticator. `login_failures` is the burst of failed logins allowed per address.
     pub fn new(file_keys: ApiKeys, source: Arc<dyn AuthSource>, login_failures: u32) -> Self {
         Self::with_proxy(file_keys, source, login_failures, None)
     }
 
-    /// As [`Self::new`]; the keys of issuers are fetched through `proxy`.
+    /// Like [`Self::new`], but fetches issuer keys through `proxy`.
     pub fn with_proxy(
         file_keys: ApiKeys,
         source: Arc<dyn AuthSource>,
@@ -121,17 +119,17 @@ impl Authenticator {
         }
     }
 
-    /// The CA of people, for the handshake.
+    /// The CA for users' client certificates, which the TLS handshake also needs.
     pub fn client_ca(&self) -> Arc<ClientCa> {
         Arc::clone(&self.client_ca)
     }
 
-    /// Number of keys from files.
+    /// Number of API keys loaded from files.
     pub fn key_count(&self) -> usize {
         self.file_keys.count()
     }
 
-    /// True if this node knows a key of this name by a file.
+    /// Returns `true` if a key with this name was loaded from a file.
     pub fn has_file_key(&self, name: &str) -> bool {
         self.file_keys.has(name)
     }
@@ -141,13 +139,13 @@ impl Authenticator {
         self.last_used.get(key_name)
     }
 
-    /// Who calls without a credential, if such may read.
+    /// Returns the anonymous caller, or an error if anonymous reads are disabled.
     pub fn anonymous(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let allowed = self.current_config().identity.anonymous_reads;
         allowed.then(|| Arc::clone(&self.anonymous)).ok_or(LoginError::Missing)
     }
 
-    /// Who shows `credential` from `address`. A valid credential is accepted however many others have failed there.
+    /// Authenticates `credential` and throttles failures by `address`. Throttling never rejects a valid credential.
     pub async fn log_in(
         &self,
         credential: &Credential,
@@ -162,7 +160,7 @@ impl Authenticator {
             let caller = self.find_key(text).and_then(|key| self.accept_key(&key));
             return caller.map_err(|error| self.record_failure(error.into(), &login_attempt(credential, address)));
         }
-        // Keys of an issuer may have to be fetched: requests with an API key carry no room for that.
+        // Boxed, so that API key requests do not carry the large future that fetches issuer keys.
         Box::pin(async {
             let attempt = login_attempt(credential, address);
             let caller = self.verify(credential, address, &attempt).await;
@@ -171,7 +169,7 @@ impl Authenticator {
         .await
     }
 
-    /// Checks a credential that has a signature. From a throttled address, the check waits for the CPU budget.
+    /// Verifies a signed credential. If the address is throttled, first waits for the CPU budget.
     async fn verify(
         &self,
         credential: &Credential,
@@ -189,7 +187,7 @@ impl Authenticator {
             }
         }
         let caller = self.budget.run(self.authenticate(credential)).await?;
-        // A login token is used once.
+        // Login tokens are single-use, so their success is not worth recording.
         if credential.login_token().is_none() {
             self.throttle.record_success(attempt, Instant::now());
         }
@@ -198,7 +196,7 @@ impl Authenticator {
 
     /// Counts a failed login, and replaces its error once the address is throttled.
     fn record_failure(&self, error: LoginError, attempt: &LoginAttempt) -> LoginError {
-        // Not the caller's fault, no guess, or not checked at all.
+        // Not counted: the caller is not at fault, is not guessing, or was not checked at all.
         if let LoginError::Token(TokenError::KeysUnavailable { .. })
         | LoginError::Key(KeyError::Ended(_))
         | LoginError::Kubernetes(LoginTokenError::Expired | LoginTokenError::UntrustedKey)
@@ -213,14 +211,14 @@ impl Authenticator {
         allowed.map_or_else(LoginError::from, |()| error)
     }
 
-    /// The holder of a token that was verified lately.
+    /// Returns the caller for a recently verified token, without checking its signature again.
     fn cached_caller(&self, text: &str) -> Option<Arc<AuthenticatedCaller>> {
         let config = self.current_config();
         let verified = config.issuers.cached_login(text, now())?;
         Some(caller_for_login(&config.identity, verified))
     }
 
-    /// Who holds `credential`, by what this node knows.
+    /// Authenticates `credential` against this node's state, without throttling.
     pub async fn authenticate(&self, credential: &Credential) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         match credential {
             Credential::ApiKey(text) => Ok(self.find_key(text).and_then(|key| self.accept_key(&key))?),
@@ -242,7 +240,7 @@ impl Authenticator {
         }
     }
 
-    /// The key with this text, also when it is expired or revoked.
+    /// Finds the key with this text, even if it has expired or was revoked.
     fn find_key(&self, text: &str) -> Result<StoredKey, KeyError> {
         if !is_well_formed(text) {
             return Err(KeyError::Malformed);
@@ -256,7 +254,7 @@ impl Authenticator {
         Ok(StoredKey::Replicated(record))
     }
 
-    /// The holder of `key`, if it still counts.
+    /// Checks that `key` is still valid, records its use and returns its caller.
     fn accept_key(&self, key: &StoredKey) -> Result<Arc<AuthenticatedCaller>, KeyError> {
         let now = now();
         let caller = match key {
@@ -274,7 +272,7 @@ impl Authenticator {
         Ok(caller)
     }
 
-    /// What is in force now, made again when it changed.
+    /// Returns the current configuration, rebuilding it first if the identity settings have changed.
     fn current_config(&self) -> Arc<ActiveConfig> {
         let identity = self.source.identity();
         let current = self.config.load_full();
@@ -296,7 +294,7 @@ impl Authenticator {
         changed
     }
 
-    /// Keeps the keys of issuers fresh until `stop`.
+    /// Refreshes issuer keys in the background until `stop` is cancelled.
     pub async fn run(self: Arc<Self>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -318,7 +316,8 @@ fn caller_for_login(identity: &Identity, verified: VerifiedLogin) -> Arc<Authent
     ))
 }
 
-/// The last argument of [`LoginAttempt::new`] must include the credential's secret part, or a stranger could get it marked as failed.
+/// Builds the throttling key for a login. The last argument of `LoginAttempt::new` must include the credential's secret
+/// part, or an attacker could get somebody else's credential marked as failed.
 fn login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt {
     match credential {
         Credential::ApiKey(text) => LoginAttempt::new(address, "key", text.as_bytes()),

@@ -1,7 +1,7 @@
-//! Bounds the CPU time that failed logins take.
+//! Bounds the CPU time spent on failed logins.
 //!
-//! A forged token looks like a valid one until its signature is checked, so refusing unchecked tokens would refuse valid ones.
-//! They are delayed instead: once failures have used up the budget, checks wait in a queue. Valid credentials use none of it.
+//! A forged token looks valid until its signature is checked, so rejecting unchecked tokens would reject valid ones
+//! too. Instead, once failures have used up the budget, checks wait in a queue. Valid credentials use no budget.
 
 use std::net::IpAddr;
 use std::pin::pin;
@@ -11,24 +11,24 @@ use parking_lot::Mutex;
 
 use crate::shares::Shares;
 
-/// Failures may use one part in this many of one core.
+/// Failed logins may use `1 / CORE_SHARE_DIVISOR` of one core.
 const CORE_SHARE_DIVISOR: u32 = 4;
 /// Unused budget accumulates for this long.
 const BURST_WINDOW: Duration = Duration::from_secs(1);
-/// Most that one failure is charged: a longer time means that the thread was preempted.
+/// Cap on the charge for one failure. A longer measurement means that the thread was preempted.
 const MAX_COST: Duration = Duration::from_millis(20);
-/// Checks that may wait, half of them for one address. Fewer than a port's concurrent requests, so that the queue cannot crowd out
-/// credentials that need no check.
+/// Maximum number of waiting checks; one address may use half. Below a port's concurrent request limit, so that the
+/// queue cannot crowd out credentials that need no check.
 const MAX_QUEUED_CHECKS: usize = 1_024;
 
-/// Too many credentials wait for their check. This one may be valid.
+/// Too many credentials are waiting for verification. The rejected one may be valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("too many tokens from your address are waiting to be verified; try again")]
 pub struct QueueFull;
 
 /// The CPU budget for failed logins.
 pub(super) struct FailureBudget {
-    /// The budget is used up until then.
+    /// When the budget becomes available again.
     exhausted_until: Mutex<Option<Instant>>,
     queue: Shares<IpAddr>,
     /// Held by the head of the queue; tokio's mutex is first in, first out.
@@ -46,21 +46,21 @@ impl Default for FailureBudget {
 }
 
 impl FailureBudget {
-    /// Returns when a credential from `address` may be checked.
+    /// Waits until a credential from `address` may be checked.
     pub(super) async fn wait(&self, address: IpAddr) -> Result<(), QueueFull> {
         if self.delay(Instant::now()).is_none() && self.queue.taken() == 0 {
             return Ok(());
         }
         let _queued = self.queue.take(address, 1).ok_or(QueueFull)?;
         let _head = self.head.lock().await;
-        // Only once: failures of callers who do not queue are charged too, and must not stall the queue.
+        // Sleep only once: failures of callers that bypass the queue are charged too, and must not stall it.
         if let Some(delay) = self.delay(Instant::now()) {
             tokio::time::sleep(delay.min(MAX_COST * CORE_SHARE_DIVISOR)).await;
         }
         Ok(())
     }
 
-    /// Runs `check` and, if it fails, charges the time that it computed. Time spent waiting, as for an issuer's keys, is free.
+    /// Runs `check` and charges its poll time if it fails. Time spent waiting, such as for an issuer's keys, is free.
     pub(super) async fn run<T, E>(&self, check: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let (mut check, mut cost) = (pin!(check), Duration::ZERO);
         let checked = std::future::poll_fn(|context| {
@@ -88,7 +88,7 @@ impl FailureBudget {
         *until = Some((from + cost.min(MAX_COST) * CORE_SHARE_DIVISOR).min(now + BURST_WINDOW));
     }
 
-    /// Uses up the budget.
+    /// Marks the budget as used up for `delay`.
     #[cfg(test)]
     pub(super) fn exhaust(&self, delay: Duration) {
         *self.exhausted_until.lock() = Some(Instant::now() + delay);

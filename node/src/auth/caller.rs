@@ -6,21 +6,21 @@ use confman_core::identity::{ANONYMOUS_REALM, Identity};
 use confman_core::ids::Timestamp;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 
-/// Who calls, and what their credential is for at most. Roles are given to the person.
+/// The result of authentication: who is calling, and the limits of their credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthenticatedCaller {
-    /// As they logged in; commands carry this, and the state machine decides who it is.
+    /// The identity as it logged in. Commands carry this, and the state machine resolves it to a person.
     pub login: Actor,
-    /// The person behind the login.
+    /// The canonical identity that `login` maps to. Roles are granted to this identity.
     pub person: Actor,
-    /// What the credential is for at most.
+    /// Restricts what the caller's roles allow.
     pub scope: KeyScope,
-    /// When the credential ends; what lasts longer must end with it.
+    /// When the credential expires. Long-lived requests such as watches must end by then.
     pub expires_at: Option<Timestamp>,
 }
 
 impl AuthenticatedCaller {
-    /// Somebody whose login is their name, without scope and end.
+    /// Creates a caller with no scope restriction or expiry, whose login is already canonical.
     pub fn unlimited(login: Actor) -> Self {
         Self {
             person: login.clone(),
@@ -30,7 +30,7 @@ impl AuthenticatedCaller {
         }
     }
 
-    /// The person whose login it is by `identity`.
+    /// Creates a caller by resolving `login` to its canonical person in `identity`.
     pub fn person(identity: &Identity, login: Actor, expires_at: Timestamp) -> Self {
         Self {
             person: identity.canonical_actor(&login),
@@ -40,7 +40,7 @@ impl AuthenticatedCaller {
         }
     }
 
-    /// A caller without a credential, where such may read.
+    /// Creates the read-only caller for requests without a credential.
     pub fn anonymous() -> Self {
         let mut caller = Self::unlimited(Actor::new(Principal {
             kind: PrincipalKind::User,

@@ -1,4 +1,5 @@
-//! Client certificates of people: the chain is verified in the handshake, and again wherever it is forwarded to.
+//! Authenticates users by client certificate. The chain is verified in the TLS handshake, and again by the leader when
+//! a write is forwarded.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -20,29 +21,28 @@ use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 use super::claims::{VerifiedLogin, is_valid_name};
 pub use crate::compat::auth_certificates::*;
 
-/// Most certificates in a chain.
 const MAX_CHAIN_LEN: usize = 8;
-/// Certificates that carry a name beginning so belong to the parts of a cluster, never to people.
+/// A URI SAN with this prefix identifies a cluster component, never a user.
 const CLUSTER_URI_PREFIX: &str = "spiffe://confman.io/";
 
-/// Leaf first, as the client sent it.
+/// A certificate chain as the client sent it, leaf first.
 pub type CertificateChain = Arc<[CertificateDer<'static>]>;
 
-/// Why a certificate does not log anybody in.
+/// Why a client certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientCertificateError {
-    /// The cluster trusts no CA of people.
+    /// No client CA is configured.
     #[error("client certificates are not accepted here")]
     NotConfigured,
-    /// Another CA, not valid now, not for clients.
+    /// Signed by another CA, outside its validity period, or not for client authentication.
     #[error("the client certificate is not accepted: {0}")]
     Untrusted(String),
-    /// It does not name anybody, or a part of a cluster.
+    /// The subject is not a valid user name, or the certificate belongs to a cluster component.
     #[error("the client certificate must have one common name of 1 to 256 bytes, at most {} organisations, and belong to a person", limits::GROUPS.value)]
     Name,
 }
 
-/// The CA of people that is trusted now; replaced when the cluster's changes.
+/// The CA that signs users' client certificates. Updated when the identity settings change.
 #[derive(Default)]
 pub struct ClientCa {
     verifier: ArcSwapOption<Verifier>,
@@ -51,7 +51,7 @@ pub struct ClientCa {
 struct Verifier(Arc<dyn ClientCertVerifier>);
 
 impl ClientCa {
-    /// Trusts the certificates in `pem`, or nobody.
+    /// Replaces the trusted roots with those in `pem`. With `None` or invalid PEM, no certificate is trusted.
     pub fn set(&self, pem: Option<&str>) {
         let verifier = pem.and_then(|pem| match build_verifier(pem) {
             Ok(verifier) => Some(Arc::new(Verifier(verifier))),
@@ -63,7 +63,7 @@ impl ClientCa {
         self.verifier.store(verifier);
     }
 
-    /// The person whose certificate leads `chain`.
+    /// Verifies `chain` and returns the user named by its leaf certificate.
     pub fn authenticate(
         &self,
         chain: &CertificateChain,
@@ -90,7 +90,7 @@ fn build_verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
     built.map_err(|error| error.to_string())
 }
 
-/// Common name as the user, organisations as its groups.
+/// Maps the common name to the user, and the organisations to groups.
 fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     let (_, parsed) = X509Certificate::from_der(leaf).ok()?;
     if let Ok(Some(names)) = parsed.subject_alternative_name() {
@@ -128,14 +128,15 @@ fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     })
 }
 
-/// Asks clients for a certificate while a CA of people is trusted, and lets those without one in.
+/// A TLS verifier that requests a client certificate if a client CA is configured, but also accepts clients without
+/// one.
 pub struct OptionalClientCertVerifier {
     client_ca: Arc<ClientCa>,
     provider: Arc<rustls::crypto::CryptoProvider>,
 }
 
 impl OptionalClientCertVerifier {
-    /// By the CA that `people` trusts at the time of each handshake.
+    /// Creates a verifier that uses the roots that `client_ca` trusts at the time of each handshake.
     pub fn new(client_ca: Arc<ClientCa>) -> Self {
         Self {
             client_ca,

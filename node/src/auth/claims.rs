@@ -1,4 +1,4 @@
-//! What a verified token says about its holder, by the claims that its issuer is configured with.
+//! Validates the claims of a signature-checked token, and maps them to a user and groups as its issuer is configured.
 
 use std::collections::BTreeSet;
 
@@ -9,29 +9,27 @@ use confman_core::ids::Timestamp;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 use serde_json::{Map, Value};
 
-/// How far the clocks of issuer and node may differ, in seconds.
+/// Allowed clock skew between the issuer and this node.
 const SKEW_SECONDS: f64 = 60.0;
-/// Most audiences of a token that are looked at.
+/// A token with more audiences is rejected.
 const MAX_AUDIENCES: usize = 64;
 
-/// Why the claims of a verified token are not accepted.
+/// Why a token's claims were rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClaimError {
-    /// A claim is missing, or not of its type.
+    /// A claim is missing or has the wrong type.
     #[error("the claim {claim} of the token must be {expected}")]
     Shape {
-        /// Which, as configured.
+        /// The claim's name, as configured.
         claim: String,
-        /// What it must be.
+        /// A description of the expected value.
         expected: &'static str,
     },
-    /// For somebody else.
     #[error("the token is for another audience")]
     Audience,
-    /// Over.
     #[error("the token has expired")]
     Expired,
-    /// Not yet.
+    /// `nbf` or `iat` is in the future.
     #[error("the token is not valid yet")]
     NotYet,
     /// An e-mail address that the issuer has not verified.
@@ -43,21 +41,22 @@ pub enum ClaimError {
          users cannot edit their address, set requireEmailVerified: false for it"
     )]
     NoEmailVerified,
-    /// More groups than [`limits::GROUPS`].
+    /// The token has more groups than [`limits::GROUPS`].
     #[error("the token names {0} groups; let the issuer send only those that Confman needs")]
     TooManyGroups(usize),
 }
 
-/// Who a token belongs to, and until when.
+/// The subject and expiry of a verified token or certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedLogin {
-    /// As its issuer names them.
+    /// The user and groups, as the issuer names them.
     pub login: Actor,
-    /// End of the token, with the skew.
+    /// When the credential expires; for a JWT, this includes the allowed clock skew.
     pub expires_at: Timestamp,
 }
 
-/// Reads the claims of a token whose signature and issuer are verified.
+/// Checks the audience and validity period, and extracts the user and groups. The caller must already have verified the
+/// signature and issuer.
 pub fn validate_claims(
     claims: &Map<String, Value>,
     issuer: &Issuer,
@@ -87,7 +86,7 @@ fn invalid_claim(claim: &str, expected: &'static str) -> ClaimError {
     }
 }
 
-/// A claim by name, or by JSON pointer where the name begins with `/`.
+/// Finds a claim by name, or by JSON pointer if `name` starts with `/`.
 fn find_claim<'c>(claims: &'c Map<String, Value>, name: &str) -> Option<&'c Value> {
     let Some(pointer) = name.strip_prefix('/') else {
         return claims.get(name);
@@ -166,7 +165,7 @@ fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, 
         }
         IssuerSubjects::ServiceAccounts => {
             let principal = Principal::from_kubernetes_username(name);
-            // The text form has the rules of a service account's name.
+            // The round trip through the text form validates the service account's name.
             let is_account = principal.kind == PrincipalKind::ServiceAccount
                 && Principal::parse(&principal.to_string()).as_ref() == Ok(&principal)
                 && principal.name.matches('/').count() == 1
@@ -205,7 +204,7 @@ fn groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Princ
     names.into_iter().map(group).collect()
 }
 
-/// What a principal of any login may be called.
+/// Returns `true` if `text` is a valid user or group name.
 pub(super) fn is_valid_name(text: &str) -> bool {
     (1..=Principal::MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }

@@ -1,5 +1,5 @@
-//! What a write was authenticated by. It goes with a forwarded write, so that the leader authenticates again and does not
-//! take another node's word for who is calling.
+//! The credential that a request presented. It travels with a forwarded write, so that the leader authenticates the
+//! caller itself instead of trusting the forwarding node.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,31 +12,30 @@ use super::authenticator::{Authenticator, LoginError};
 use super::certificates::CertificateChain;
 use crate::time::now;
 
-/// What a caller showed.
+/// An unverified credential from a request.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Credential {
-    /// The text of an API key.
     ApiKey(Arc<str>),
-    /// A token of an issuer, or of a Kubernetes login.
+    /// An issuer's token or a Kubernetes login token.
     Bearer(Arc<str>),
-    /// The certificate of a person. It was shown on a connection to another node, which is taken at its word that the
-    /// holder of its key did; who that is, is verified again.
+    /// A user's certificate. In a forwarded write, the leader trusts the forwarding node that the client proved
+    /// possession of the private key, but verifies the chain and subject again.
     ClientCertificate(CertificateChain),
-    /// The courier's certificate. Its connection ends at the node that was called, so in a forwarded write the
-    /// certificate of that node stands for it.
+    /// The operator's client certificate. TLS terminates at the receiving node, so in a forwarded write that node's
+    /// certificate stands in for it.
     Courier,
 }
 
-/// Why a command does not go with its credential.
+/// Why a credential may not issue a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CredentialError {
-    /// This node does not accept the credential.
+    /// Authentication failed.
     #[error(transparent)]
     Login(#[from] LoginError),
-    /// Only the courier may give the command, or only somebody who logged in.
+    /// The operator sent a user's command, or a user sent an operator's command.
     #[error("this kind of credential does not allow this command")]
     WrongKind,
-    /// A Kubernetes login gave a command that must come through a Kubernetes object.
+    /// A Kubernetes login sent a command that must come through a Kubernetes object.
     #[error(
         "a Kubernetes login covers reads, drafts and administration; submit, review and publish through Kubernetes, with \
          kubectl confman"
@@ -45,7 +44,7 @@ pub enum CredentialError {
 }
 
 impl fmt::Debug for Credential {
-    /// Without the credential: it is never logged.
+    /// Prints only the variant, so that credentials never reach the logs.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::ApiKey(_) => "ApiKey",
@@ -65,7 +64,7 @@ impl Credential {
         }
     }
 
-    /// Refuses a command that a Kubernetes login may not give.
+    /// Rejects a command that a Kubernetes login may not send.
     pub fn check_permits(&self, command: &Command) -> Result<(), CredentialError> {
         if self.login_token().is_some() && !login::permits(command) {
             return Err(CredentialError::KubernetesOnly);
@@ -73,7 +72,7 @@ impl Credential {
         Ok(())
     }
 
-    /// `command` in the name of whoever holds the credential by what this node knows, whatever name it came with.
+    /// Authenticates this credential and replaces the actor of `command` with the result, keeping only its IP address.
     pub async fn authenticate(
         &self,
         authenticator: &Authenticator,
@@ -81,7 +80,8 @@ impl Credential {
     ) -> Result<Command, CredentialError> {
         self.check_permits(&command)?;
         if let Some(text) = self.login_token() {
-            // The request itself ended at the node that forwards it.
+            // The HTTP request that the proof covers stayed on the forwarding node, so only check that the token is
+            // fresh.
             let fresh = LoginToken::parse(text).and_then(|token| token.check_fresh(now()));
             fresh.map_err(LoginError::from)?;
         }

@@ -1,4 +1,4 @@
-//! One bounded GET over https, for the public keys of issuers. Redirects are not followed.
+//! Fetches issuers' discovery documents and public keys over HTTPS, with time and size limits and no redirects.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -15,9 +15,8 @@ use rustls::{ClientConfig, RootCertStore};
 
 use crate::egress::{EgressProxy, NODE_USER_AGENT};
 
-/// From the name to the last byte.
+/// Covers the whole request, from DNS lookup to the last byte.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// Largest document.
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
 /// Why a document could not be fetched.
@@ -29,39 +28,20 @@ pub(super) enum FetchError {
     /// TLS cannot be set up with the configured CA.
     #[error("the CA cannot be used: {0}")]
     Ca(String),
-    /// Name, connection, handshake or HTTP.
+    /// DNS, connection, TLS or HTTP failure.
     #[error("{url} cannot be reached: {reason}")]
-    Unreachable {
-        /// What was asked for.
-        url: String,
-        /// Why.
-        reason: String,
-    },
-    /// Another status than 200.
+    Unreachable { url: String, reason: String },
+    /// A status other than 200.
     #[error("{url} answered {status}")]
-    Status {
-        /// What was asked for.
-        url: String,
-        /// The status.
-        status: StatusCode,
-    },
-    /// Took too long.
+    Status { url: String, status: StatusCode },
     #[error("{url} did not answer within {} s", TIMEOUT.as_secs())]
-    Timeout {
-        /// What was asked for.
-        url: String,
-    },
-    /// What came is not what was asked for.
+    Timeout { url: String },
+    /// The body is too large or not the expected document.
     #[error("{url} answered something else: {reason}")]
-    InvalidResponse {
-        /// What was asked for.
-        url: String,
-        /// What is wrong with it.
-        reason: String,
-    },
+    InvalidResponse { url: String, reason: String },
 }
 
-/// Trusts the certificates in `ca_pem`, or without them those that this machine trusts.
+/// Builds a TLS configuration that trusts `ca_pem`, or the system roots if it is `None`.
 pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
@@ -83,7 +63,7 @@ pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// The text at `url`. Without `proxy`, `HTTPS_PROXY` and `NO_PROXY_VAR` apply, except to loopback addresses.
+/// Fetches `url` as text. Without `proxy`, `HTTPS_PROXY` and `NO_PROXY_VAR` apply, except to loopback addresses.
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;

@@ -1,5 +1,5 @@
-//! The trusted issuers of bearer tokens, and their public keys: fetched in the background and when a token names a new
-//! one, kept while the issuer is away.
+//! Verifies bearer tokens against the trusted issuers. Each issuer's public keys are refreshed in the background and
+//! when a token names an unknown key, and stay cached while the issuer is unreachable.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,14 +19,14 @@ use super::jws::{JwsError, KeySet, Token};
 use super::verified::VerifiedTokens;
 use crate::egress::EgressProxy;
 
-/// How often issuers are asked, and how long their answers last.
+/// Timing of key fetching and caching.
 #[derive(Clone, Copy)]
 struct RefreshPolicy {
     /// Keys are fetched again when they are this old.
     refresh_after: Duration,
-    /// Whatever happens, an issuer is not asked more often.
+    /// Minimum time between two requests to the same issuer.
     min_fetch_interval: Duration,
-    /// How long keys are used while their issuer is away.
+    /// How long cached keys stay usable while the issuer is unreachable.
     max_key_age: Duration,
     /// How long a request waits for keys that are being fetched.
     wait_timeout: Duration,
@@ -39,27 +39,23 @@ const DEFAULT_POLICY: RefreshPolicy = RefreshPolicy {
     wait_timeout: Duration::from_secs(3),
 };
 
-/// Why a token is not accepted.
+/// Why a bearer token was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// Form, algorithm, key or signature.
+    /// Invalid format, algorithm, key or signature.
     #[error(transparent)]
     Jws(#[from] JwsError),
-    /// No text as `iss`, or one that is not trusted.
+    /// `iss` is missing, not a string, or not a trusted issuer.
     #[error("the issuer of the token is not trusted")]
     UnknownIssuer,
-    /// What it says.
     #[error(transparent)]
     Claim(#[from] ClaimError),
-    /// The issuer's keys are not known and cannot be fetched now. The token may be good.
+    /// No keys are cached for the issuer, and fetching them failed. The token may be valid.
     #[error("the keys of the issuer {realm} cannot be fetched now; try again")]
-    KeysUnavailable {
-        /// Realm of the issuer.
-        realm: String,
-    },
+    KeysUnavailable { realm: String },
 }
 
-/// Every trusted issuer.
+/// The trusted token issuers and their cached keys.
 #[derive(Default)]
 pub struct Issuers {
     list: Vec<Arc<TrustedIssuer>>,
@@ -67,7 +63,7 @@ pub struct Issuers {
 }
 
 impl Issuers {
-    /// No issuers yet; those that succeed these are asked through `proxy`.
+    /// Creates an empty set. Sets derived from it fetch keys through `proxy`.
     pub fn with_proxy(proxy: Option<EgressProxy>) -> Self {
         Self {
             list: Vec::new(),
@@ -75,12 +71,12 @@ impl Issuers {
         }
     }
 
-    /// The issuers of `settings`; those that were in `before` with the same settings keep their keys.
+    /// Builds the issuers in `settings`. Those that are unchanged from `before` keep their cached keys.
     pub fn new(settings: &[Issuer], before: &Self) -> Self {
         Self::with_discovery(settings, None, before)
     }
 
-    /// As [`Self::new`]. The issuer `discoverable` has inline keys, and is asked all the same when a token names another one.
+    /// Like [`Self::new`], but `discoverable` also uses OIDC discovery when a token names a key that is not inline.
     pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, before: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
             let allow_discovery = discoverable == Some(issuer);
@@ -101,14 +97,14 @@ impl Issuers {
         }
     }
 
-    /// The holder of a token that was verified lately, by keys that still count.
+    /// Returns the login of a token that was recently verified with keys that are still usable.
     pub fn cached_login(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> {
         let token = Digest::of(text.as_bytes());
         let mut usable = self.list.iter().filter_map(|issuer| issuer.usable_keys().ok());
         usable.find_map(|keys| keys.verified.get(&token, now))
     }
 
-    /// The holder of a token. Waits only where its issuer may have published a key that is not known here yet.
+    /// Verifies a token and returns its login. Waits for a key fetch only if the signing key is not cached.
     pub async fn authenticate(&self, text: &str, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
         if let Some(verified_login) = self.cached_login(text, now) {
             return Ok(verified_login);
@@ -122,7 +118,7 @@ impl Issuers {
         let issuer = issuer.ok_or(TokenError::UnknownIssuer)?;
         match issuer.verify((text, token), now) {
             Err(TokenError::KeysUnavailable { .. } | TokenError::Jws(JwsError::UnknownKey)) => {
-                // Whether or not it came in time: what is known then decides.
+                // Ignore a timeout: verify with whichever keys are cached by then.
                 let _ = tokio::time::timeout(issuer.policy.wait_timeout, issuer.refresh(Duration::ZERO)).await;
                 issuer.verify((text, token), now)
             }
@@ -130,9 +126,9 @@ impl Issuers {
         }
     }
 
-    /// Fetches what is due; to be called every now and then.
+    /// Refreshes stale keys. Call this periodically.
     pub async fn refresh_due(&self) {
-        // An issuer with inline keys is left alone until a token has needed more.
+        // Skip issuers with inline keys until a token has triggered their first fetch.
         let fetching = self
             .list
             .iter()
@@ -146,20 +142,20 @@ struct TrustedIssuer {
     settings: Issuer,
     policy: RefreshPolicy,
     proxy: Option<EgressProxy>,
-    /// Whether it is asked although it has inline keys.
+    /// Whether to fetch keys although the settings contain inline keys.
     allow_discovery: bool,
     /// The keys in the settings, which never expire.
     inline: Option<Arc<CachedKeys>>,
     /// The keys that were fetched last, together with the inline ones.
     keys: ArcSwapOption<CachedKeys>,
-    /// When the issuer was last asked. Held while it is, so that nobody asks twice.
+    /// Time of the last fetch attempt. Locked during a fetch, so that concurrent callers share it.
     last_attempt: Arc<Mutex<Option<Instant>>>,
 }
 
 struct CachedKeys {
     keys: KeySet,
     fetched_at: Instant,
-    /// By these keys.
+    /// Tokens verified with these keys; dropped together with them.
     verified: VerifiedTokens,
 }
 
@@ -190,7 +186,7 @@ impl TrustedIssuer {
         matches!(self.settings.keys, IssuerKeys::Inline(_))
     }
 
-    /// The keys, if they are not too old.
+    /// Returns the fetched keys unless they have expired, or else the inline keys.
     fn usable_keys(&self) -> Result<Arc<CachedKeys>, TokenError> {
         let cached = self.keys.load_full();
         let fetched = cached.filter(|cached| cached.fetched_at.elapsed() <= self.policy.max_key_age);
@@ -200,7 +196,7 @@ impl TrustedIssuer {
         })
     }
 
-    /// The holder of the token that `text` is, remembered from now on.
+    /// Verifies a token's signature and claims, and caches the result.
     fn verify(&self, (text, token): (&str, &Token<'_>), now: Timestamp) -> Result<VerifiedLogin, TokenError> {
         let usable = self.usable_keys()?;
         let claims = token.verify(&self.settings.algorithms, &usable.keys)?;
@@ -211,14 +207,14 @@ impl TrustedIssuer {
         Ok(verified_login)
     }
 
-    /// Fetches the keys if they are older than `age` and the issuer was not asked just now.
+    /// Fetches the keys if they are older than `max_age`, but at most once per `min_fetch_interval`.
     async fn refresh(self: &Arc<Self>, max_age: Duration) {
         if self.is_inline() && !self.allow_discovery {
             return;
         }
         let before = self.keys.load_full();
         let mut last_attempt = Arc::clone(&self.last_attempt).lock_owned().await;
-        // Whoever held the lock may have done it.
+        // The previous lock holder may have fetched them already.
         let current = self.keys.load_full();
         let was_refreshed = match (&before, &current) {
             (Some(before), Some(current)) => current.fetched_at > before.fetched_at,
@@ -231,7 +227,7 @@ impl TrustedIssuer {
             return;
         }
         *last_attempt = Some(Instant::now());
-        // In a task of its own: a caller who hangs up must not use up the attempt that others wait for.
+        // Spawned, so that a caller who disconnects does not cancel the fetch that others are waiting for.
         let issuer = Arc::clone(self);
         let fetching = tokio::spawn(async move {
             issuer.update().await;
@@ -266,7 +262,7 @@ impl TrustedIssuer {
         })
     }
 
-    /// Where the issuer says that its keys are (`OpenID` Connect Discovery 1.0).
+    /// Returns the issuer's JWKS URL, using `OpenID` Connect Discovery 1.0.
     async fn discover(&self, tls: &rustls::ClientConfig) -> Result<String, FetchError> {
         let issuer = &self.settings.url;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));

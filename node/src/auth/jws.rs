@@ -1,5 +1,5 @@
-//! Signed tokens in compact form (RFC 7515), and the public keys that verify them (RFC 7517). Which signatures are possible
-//! at all is a closed list of public-key algorithms: there is neither `none` nor a shared secret to confuse one with.
+//! Parses and verifies compact JWS tokens (RFC 7515) against JWK sets (RFC 7517). Only a fixed list of public-key
+//! algorithms is supported, which rules out `none` and confusion with HMAC secrets.
 
 use std::ops::RangeInclusive;
 
@@ -13,36 +13,34 @@ use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, crypto};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-/// Most keys of a set that are looked at.
+/// Further keys in a JWKS are ignored.
 const MAX_KEYS: usize = 64;
-/// Most keys that are tried for a token that does not say which one signed it.
+/// Maximum number of keys tried for one token, which may lack a `kid`.
 const MAX_KEYS_TRIED: usize = 8;
-/// Longest id of a key in bytes.
 const MAX_KEY_ID_BYTES: usize = 256;
 /// RSA moduli of 2048 to 8192 bits; `jsonwebtoken` alone would accept 1024.
 const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
-/// Why a token is not accepted, before anything it says is looked at.
+/// Why a token was rejected before its claims were checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JwsError {
     /// Longer than [`limits::TOKEN`].
     #[error("the token is longer than {}", limits::TOKEN.text())]
     TooLong,
-    /// Not three parts of base64url with JSON in the first two, each member once.
+    /// Not three base64url parts, or the header or payload is not a JSON object with unique members.
     #[error("the token is not a signed JSON Web Token: {0}")]
     Malformed(&'static str),
-    /// Signed in a way that is not allowed, or with a key made for another.
+    /// The algorithm is not allowed, or does not match the key.
     #[error("the signature algorithm of the token is not allowed")]
     Algorithm,
-    /// The set has no such key, but may have it after it was fetched again.
+    /// The key is not in the set. Fetching the set again may help.
     #[error("the token is signed with a key that its issuer does not publish")]
     UnknownKey,
-    /// The signature is not by the key.
     #[error("the signature of the token does not verify")]
     Signature,
 }
 
-/// A token that is well formed; nothing of it is verified yet.
+/// A parsed but unverified JWT.
 #[derive(Debug)]
 pub struct Token<'t> {
     algorithm: SigningAlgorithm,
@@ -56,12 +54,12 @@ pub struct Token<'t> {
 struct Header {
     alg: String,
     kid: Option<String>,
-    /// Extensions that must be understood; none is.
+    /// Critical extensions. None is supported, so a token with this member is rejected.
     crit: Option<Value>,
 }
 
 impl<'t> Token<'t> {
-    /// Takes a token apart.
+    /// Parses the compact form without verifying the signature.
     pub fn parse(text: &'t str) -> Result<Self, JwsError> {
         if text.len() > limits::TOKEN.value {
             return Err(JwsError::TooLong);
@@ -90,12 +88,12 @@ impl<'t> Token<'t> {
         })
     }
 
-    /// What it says about a claim, which nobody vouches for yet.
+    /// Returns a claim without verifying the signature. Do not trust the result.
     pub fn unverified(&self, claim: &str) -> Option<&Value> {
         self.claims.get(claim)
     }
 
-    /// What it says, once a key of `keys` vouches for it by an algorithm of `allowed`.
+    /// Returns the claims if one of `keys` signed the token with an `allowed` algorithm.
     pub fn verify(&self, allowed: &[SigningAlgorithm], keys: &KeySet) -> Result<&Map<String, Value>, JwsError> {
         if !allowed.contains(&self.algorithm) {
             return Err(JwsError::Algorithm);
@@ -141,7 +139,7 @@ fn decode_base64url(part: &str) -> Result<Vec<u8>, JwsError> {
     decoded.map_err(|_| JwsError::Malformed("a part is not base64url"))
 }
 
-/// JSON in which no member is there twice, so that nobody reads another one.
+/// Decodes a JSON object. Rejects duplicate members, which different parsers could resolve differently.
 fn decode_json_object(part: &str) -> Result<Map<String, Value>, JwsError> {
     let text = String::from_utf8(decode_base64url(part)?).map_err(|_| JwsError::Malformed("a part is not UTF-8"))?;
     let strict =
@@ -152,7 +150,7 @@ fn decode_json_object(part: &str) -> Result<Map<String, Value>, JwsError> {
     }
 }
 
-/// The public keys of an issuer that can verify a signature.
+/// An issuer's signature verification keys.
 #[derive(Debug, Default)]
 pub struct KeySet {
     keys: Vec<PublicKey>,
@@ -161,15 +159,15 @@ pub struct KeySet {
 #[derive(Debug)]
 struct PublicKey {
     id: Option<String>,
-    /// What its type and curve are for.
+    /// The algorithms that the key's type and curve support.
     algorithms: &'static [Algorithm],
-    /// The only algorithm the key is for, where the set says so.
+    /// The JWK's `alg`, which restricts the key to one algorithm.
     declared_algorithm: Option<KeyAlgorithm>,
-    /// None if its length is wrong: then it verifies nothing.
+    /// `None` if the key has an invalid length, so that it verifies nothing.
     key: Option<DecodingKey>,
 }
 
-/// A text that is no set of keys.
+/// The text is not a JWKS, or contains no usable key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("there is no usable public key in the JWKS")]
 pub struct KeySetError;
@@ -180,7 +178,7 @@ struct Jwks {
 }
 
 impl KeySet {
-    /// Reads a JWKS; keys of unknown kinds, for encryption, or symmetric ones are passed over.
+    /// Parses a JWKS, skipping encryption keys, symmetric keys and unknown key types.
     pub fn parse(text: &str) -> Result<Self, KeySetError> {
         let jwks: Jwks = serde_json::from_str(text).map_err(|_| KeySetError)?;
         let keys: Vec<_> = jwks
@@ -195,7 +193,7 @@ impl KeySet {
         Ok(Self { keys })
     }
 
-    /// These keys, and those of `more` that have another ID.
+    /// Adds the keys of `more` whose ID is not in the set yet.
     #[must_use]
     pub fn with(mut self, mut more: Self) -> Self {
         more.keys
@@ -206,7 +204,7 @@ impl KeySet {
 }
 
 fn parse_public_key(mut value: Value) -> Option<PublicKey> {
-    // Members that are not used must not make a key unreadable.
+    // Drop unused members, so that a malformed one does not make the key unreadable.
     value
         .as_object_mut()?
         .retain(|name, _| name != "key_ops" && !name.starts_with("x5"));
@@ -247,7 +245,7 @@ fn parse_public_key(mut value: Value) -> Option<PublicKey> {
     })
 }
 
-/// A big-endian number without leading zeros.
+/// Decodes a big-endian integer and strips its leading zeros.
 fn decode_unsigned(part: &str) -> Option<Vec<u8>> {
     Some(
         decode_base64url(part)

@@ -8,7 +8,7 @@ use confman_core::login::{LoginToken, LoginTokenError};
 use super::claims::VerifiedLogin;
 use super::source::AuthSource;
 
-/// The user of a login token. Says nothing about the request that its proof covers.
+/// Verifies a login token and returns its user. Does not check that the token's proof matches the request.
 pub(super) fn authenticate(
     text: &str,
     directory: &dyn AuthSource,

@@ -1,4 +1,4 @@
-//! When each API key was last used on this node. In memory only: it is no part of the cluster's state.
+//! Tracks when each API key was last used on this node. Kept in memory and not replicated.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -7,14 +7,13 @@ use confman_api::limits;
 use confman_core::ids::Timestamp;
 use parking_lot::RwLock;
 
-/// Last use by name of the key; at most [`limits::API_KEYS`] names.
+/// Time of last use by key name, for at most [`limits::API_KEYS`] keys.
 #[derive(Default)]
 pub struct LastUsed {
     times: RwLock<BTreeMap<String, AtomicI64>>,
 }
 
 impl LastUsed {
-    /// The key `name` was used at `now`.
     pub fn record(&self, name: &str, now: Timestamp) {
         if let Some(time) = self.times.read().get(name) {
             time.fetch_max(now.as_millis(), Ordering::Relaxed);
@@ -26,7 +25,7 @@ impl LastUsed {
         }
     }
 
-    /// When the key `name` was last used here since the node started.
+    /// Returns when the key was last used on this node since it started.
     pub fn get(&self, name: &str) -> Option<Timestamp> {
         let times = self.times.read();
         times

@@ -1,5 +1,5 @@
-//! The issuer of `ServiceAccount` tokens, in the folder that a `ConfigMap` of the operator is mounted as. Whoever writes that
-//! `ConfigMap` is not asked by other admins, so the issuer authenticates service accounts, which never approve, and nobody else.
+//! Loads the issuer of `ServiceAccount` tokens from a `ConfigMap` that the operator writes and mounts. Changes to it
+//! need no second admin's approval, so this issuer only authenticates service accounts, which can never approve.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,16 +16,16 @@ use tokio_util::sync::CancellationToken;
 use super::jws::{KeySet, KeySetError};
 pub use crate::compat::auth_service_accounts::*;
 
-/// Entry with the `iss` of the tokens, exactly.
+/// File containing the exact `iss` of the tokens.
 const ISSUER_FILE: &str = "issuer";
-/// Entry with its public keys.
+/// File containing the issuer's public keys.
 const JWKS_FILE: &str = "jwks";
-/// What a token must name as `aud`.
+/// The required `aud` of a token.
 const AUDIENCE: &str = "confman";
-/// A mounted `ConfigMap` changes a minute after it was written; looking more often than this gains nothing.
+/// A mounted `ConfigMap` takes about a minute to update, so polling faster gains nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Why the folder says nothing that can be used.
+/// Why the mounted issuer could not be loaded.
 #[derive(Debug, thiserror::Error)]
 enum LoadError {
     #[error("it cannot be read")]
@@ -38,8 +38,8 @@ enum LoadError {
     Keys(#[from] KeySetError),
 }
 
-/// Whether the issuer's URL is asked about signing keys that are not in the folder. Whoever controls that URL can then sign tokens,
-/// and on a self-managed cluster it may be a mere label that names somebody else's server.
+/// Whether signing keys missing from the mounted JWKS are fetched from the issuer's URL. Anyone who controls that URL
+/// can then sign tokens, and on a self-managed cluster it may be a placeholder that points to a third party's server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum KeyDiscovery {
     /// Only the issuers that EKS, GKE and AKS host.
@@ -63,7 +63,7 @@ impl KeyDiscovery {
 
 fn is_cloud_provider_host(host: &str) -> bool {
     match host.split('.').collect::<Vec<_>>()[..] {
-        // With `s3…` as its region, this would be somebody's bucket.
+        // With a region of `s3…`, the host would be an S3 bucket that anyone can own.
         ["oidc", "eks", region, "amazonaws", "com"] | ["oidc", "eks", region, "amazonaws", "com", "cn"] => {
             !region.starts_with("s3")
         }
@@ -72,7 +72,7 @@ fn is_cloud_provider_host(host: &str) -> bool {
     }
 }
 
-/// What the folder says now. Cheap to clone.
+/// The currently mounted `ServiceAccount` token issuer. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ServiceAccountIssuer {
     issuer: Arc<ArcSwapOption<Issuer>>,
@@ -80,7 +80,7 @@ pub struct ServiceAccountIssuer {
 }
 
 impl ServiceAccountIssuer {
-    /// Without an issuer until a folder is loaded.
+    /// Creates a handle that has no issuer until `load` is called.
     pub fn new(discovery: KeyDiscovery) -> Self {
         Self {
             issuer: Arc::default(),
@@ -88,24 +88,25 @@ impl ServiceAccountIssuer {
         }
     }
 
-    /// The issuer, if it may be asked about keys that are not in the folder.
+    /// Returns the issuer if key discovery is allowed for its URL.
     pub fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
         self.issuer().filter(|issuer| self.discovery.allows(&issuer.url))
     }
 
-    /// The issuer; none while the folder names none. The same allocation as long as nothing changed.
+    /// Returns the mounted issuer, if any. The `Arc` stays pointer-equal until the issuer changes.
     pub fn issuer(&self) -> Option<Arc<Issuer>> {
         self.issuer.load_full()
     }
 
-    /// Reads `folder`, so that a node knows the issuer before it answers anybody.
+    /// Loads the directory once, so that the issuer is available before the node starts serving.
     pub fn load(&self, dir: &Path) {
         if let Err(error) = read(dir).map(|found| self.update(found)) {
             log_load_error(&with_causes(&error));
         }
     }
 
-    /// Takes up what changes in `folder`, until `stop`. What cannot be used is logged, and the last issuer stays trusted.
+    /// Polls the directory until `stop` is cancelled. Invalid contents are logged, and the previous issuer stays
+    /// trusted.
     pub async fn follow(self, dir: PathBuf, stop: CancellationToken) {
         let mut last_logged = None;
         while stop
@@ -136,7 +137,7 @@ impl ServiceAccountIssuer {
     }
 }
 
-/// `identity`, with `mounted` as its issuer of service accounts unless it has one of its own: that was agreed to.
+/// Adds `mounted` to `identity`, unless admins have already approved an issuer with the same realm or URL.
 pub fn add_mounted_issuer(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
     let conflicts = |own: &Issuer, new: &Issuer| own.realm == new.realm || own.url == new.url;
     let new = mounted.filter(|new| !identity.issuers.iter().any(|own| conflicts(own, new)));
@@ -151,7 +152,7 @@ fn log_load_error(error: &str) {
     );
 }
 
-/// The issuer that `folder` names; none where it is empty or not there.
+/// Reads the issuer from `dir`. Returns `None` if the directory is empty or missing.
 fn read(dir: &Path) -> Result<Option<Issuer>, LoadError> {
     let entry = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -199,7 +200,7 @@ pub(super) mod tests {
         r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
     const URL: &str = "https://kubernetes.default.svc.cluster.local";
 
-    /// The issuer of a folder with these entries.
+    /// Loads an issuer from a directory with these contents.
     pub(in crate::auth) fn mounted(url: &str, jwks: &str) -> Issuer {
         let dir = tempfile::tempdir().expect("a temporary folder");
         write(dir.path(), url, jwks);

@@ -1,5 +1,5 @@
-//! What the cluster's state says about authentication, and the folder with the issuer of service accounts, as the authenticator asks
-//! for it.
+//! The data that the authenticator reads: identity settings, API keys and stamp keys from the replicated state, plus
+//! the mounted `ServiceAccount` issuer.
 
 use std::sync::Arc;
 
@@ -17,45 +17,46 @@ use confman_core::state::StateView as _;
 use super::service_accounts::{ServiceAccountIssuer, add_mounted_issuer};
 pub use crate::compat::auth_source::*;
 
-/// Looked at for every request, so an answer comes from memory, or from a look-up or two on this machine.
+/// The authenticator's source of settings and keys. Called on every request, so implementations must answer from memory
+/// or with a few local reads.
 pub trait AuthSource: Send + Sync {
-    /// What is in force now; the same allocation as long as nothing changed.
+    /// Returns the current identity settings. The `Arc` stays pointer-equal until they change.
     fn identity(&self) -> Arc<Identity>;
-    /// The key with this hash, also when it is expired or revoked.
+    /// Returns the key with this hash, even if it has expired or was revoked.
     fn api_key(&self, hash: &Digest) -> Option<Arc<ApiKeyRecord>>;
-    /// The issuer that may be asked about keys beyond its inline ones. Never one of the cluster's identity: admins pinned those keys.
+    /// Returns the issuer whose inline keys may be extended by OIDC discovery. Never one from the cluster's identity
+    /// settings, because admins pinned those keys.
     fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
         None
     }
-    /// The cluster's id; none before bootstrap.
+    /// Returns the cluster ID, or `None` before bootstrap.
     fn cluster_id(&self) -> Option<ClusterId> {
         None
     }
-    /// The stamp key with this id, also when it has expired.
+    /// Returns the stamp key with this ID, even if it has expired.
     fn stamp_key(&self, _key_id: &str) -> Option<StampKey> {
         None
     }
 }
 
-/// The state as this node has applied it.
+/// An `AuthSource` that reads this node's applied state.
 pub struct StateAuthSource {
     state: StateReader,
     service_accounts: ServiceAccountIssuer,
     cached: ArcSwap<CachedIdentity>,
 }
 
-/// The identity of a cluster record with the mounted issuer, in an allocation of its own.
+/// Identity settings merged from a cluster record and the mounted issuer, cached by the addresses of both inputs.
 #[derive(Default)]
 struct CachedIdentity {
-    /// Kept, so that no other record gets its address.
+    /// Held so that no other record can be allocated at the same address.
     cluster: Option<Arc<ClusterRecord>>,
-    /// Likewise.
+    /// Held for the same reason as `cluster`.
     mounted: Option<Arc<Issuer>>,
     identity: Arc<Identity>,
 }
 
 impl StateAuthSource {
-    /// Of what `state` reads and `service_accounts` names.
     pub fn new(state: StateReader, service_accounts: ServiceAccountIssuer) -> Self {
         Self {
             state,
@@ -76,7 +77,7 @@ impl AuthSource for StateAuthSource {
         }
         let merged = cluster.as_ref().map(|cluster| cluster.identity.clone());
         let merged = add_mounted_issuer(merged.unwrap_or_default(), mounted.as_deref());
-        // A snapshot may bring the same one in another place.
+        // Installing a snapshot may reallocate equal settings; keep the old `Arc` in that case.
         let identity = if merged == *cached.identity {
             Arc::clone(&cached.identity)
         } else {
@@ -126,7 +127,7 @@ fn is_same_allocation<T>(one: Option<&Arc<T>>, other: Option<&Arc<T>>) -> bool {
     one.map(Arc::as_ptr) == other.map(Arc::as_ptr)
 }
 
-/// A directory that never changes.
+/// An `AuthSource` with fixed contents.
 #[cfg(test)]
 #[derive(Clone, Default)]
 pub struct FixedAuthSource {
@@ -136,7 +137,6 @@ pub struct FixedAuthSource {
 
 #[cfg(test)]
 impl FixedAuthSource {
-    /// Of these settings and keys.
     pub fn new(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Self {
         Self {
             identity: Arc::new(identity),

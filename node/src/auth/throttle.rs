@@ -1,6 +1,8 @@
-//! Counts failed logins per address, in a bounded number of token buckets. A throttled address gets 429 for invalid credentials, and
-//! its signature checks wait for the [budget](super::budget); valid credentials are never refused. A name counts only where its owner
-//! was seen, since anybody can claim it.
+//! Counts failed logins per address in a bounded number of token buckets.
+//!
+//! A throttled address gets 429 for invalid credentials, and its signature checks wait for the [budget](super::budget).
+//! Valid credentials are never rejected. Anyone can claim a name, so a name only gets its own bucket at an address from
+//! which it has logged in.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -12,24 +14,24 @@ use confman_core::digest::Digest;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 
-/// One more failure is forgiven each.
+/// A bucket regains one token per interval.
 const REFILL_INTERVAL: Duration = Duration::from_secs(3);
-/// Buckets and successes that are remembered, each; what comes beyond shares one bucket.
+/// Limit on buckets, and separately on recorded successes. Further addresses share the overflow bucket.
 const MAX_ENTRIES: usize = 16_384;
-/// Failures that all those together may have who are too many to be told apart.
+/// Capacity of the bucket shared by all addresses beyond `MAX_ENTRIES`.
 const OVERFLOW_CAPACITY: u32 = 1_000;
-/// How long a success is remembered.
+/// How long a successful login exempts its credential from throttling.
 const SUCCESS_TTL: Duration = Duration::from_mins(30);
 
 /// Too many logins from an address have failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("too many failed logins; try again in {} s", .retry_after.as_secs())]
 pub struct Throttled {
-    /// When the next failure is forgiven.
+    /// Time until the bucket regains a token.
     pub retry_after: Duration,
 }
 
-/// One try to log in.
+/// The hashed keys under which a login attempt is counted.
 #[derive(Clone, Copy, Debug)]
 pub struct LoginAttempt {
     address: Digest,
@@ -38,10 +40,10 @@ pub struct LoginAttempt {
 }
 
 impl LoginAttempt {
-    /// Of `credential`, from `address`; `claimed` is what can be told of it without verifying: the subject of a token.
+    /// `claimed` is the identity that the credential claims before verification, such as a token's subject.
     pub fn new(address: IpAddr, claimed: &str, credential: &[u8]) -> Self {
         let address = address.to_canonical();
-        // A customer of the internet has a whole /64 of addresses.
+        // One IPv6 subscriber typically has a whole /64.
         let network = match address {
             IpAddr::V4(address) => u128::from(address.to_bits()),
             IpAddr::V6(address) => address.to_bits() & !u128::from(u64::MAX),
@@ -55,17 +57,17 @@ impl LoginAttempt {
     }
 }
 
-/// Failed and successful logins of late.
+/// Tracks recent login failures and successes.
 pub struct Throttle {
     state: Mutex<ThrottleState>,
-    /// False while there is no failure to remember: then nobody waits for the lock.
+    /// `false` while no failure is recorded, which lets `check` skip the lock.
     has_failures: AtomicBool,
     /// When each credential last failed.
     failures: Cache<Digest, Instant>,
 }
 
 struct ThrottleState {
-    /// Failures that a bucket allows at once.
+    /// The burst of failures that each bucket allows.
     capacity: u32,
     buckets: BTreeMap<Digest, Bucket>,
     overflow: Option<Bucket>,
@@ -73,7 +75,7 @@ struct ThrottleState {
     last_sweep: Option<Instant>,
 }
 
-/// Failures that are still allowed, when last counted.
+/// A token bucket: the failures still allowed as of `refilled_at`.
 #[derive(Clone, Copy)]
 struct Bucket {
     tokens: u32,
@@ -81,7 +83,7 @@ struct Bucket {
 }
 
 impl Throttle {
-    /// Allows `failures` at once of an address.
+    /// Allows each address a burst of `failures` failed logins.
     pub fn new(failures: u32) -> Self {
         Self {
             state: Mutex::new(ThrottleState {
@@ -96,7 +98,7 @@ impl Throttle {
         }
     }
 
-    /// Whether the try is within its limit. A credential that succeeded lately always is.
+    /// Fails if the attempt's bucket is empty. A credential that succeeded recently always passes.
     pub fn check(&self, attempt: &LoginAttempt, now: Instant) -> Result<(), Throttled> {
         if !self.has_failures.load(Ordering::Acquire) {
             return Ok(());
@@ -118,13 +120,13 @@ impl Throttle {
         }
     }
 
-    /// Whether this same credential failed moments ago, so that a retry loop needs no signature check each time.
+    /// Returns `true` if this credential failed moments ago, so that a retry loop does not cost a signature check each
+    /// time.
     pub fn just_failed(&self, attempt: &LoginAttempt, now: Instant) -> bool {
         let failed = self.failures.get(&attempt.credential);
         failed.is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)
     }
 
-    /// The try failed.
     pub fn record_failure(&self, attempt: &LoginAttempt, now: Instant) {
         self.failures.insert(attempt.credential, now);
         let mut state = self.state.lock();
@@ -134,7 +136,6 @@ impl Throttle {
         self.has_failures.store(true, Ordering::Release);
     }
 
-    /// The try succeeded.
     pub fn record_success(&self, attempt: &LoginAttempt, now: Instant) {
         let mut state = self.state.lock();
         for id in [attempt.credential, attempt.address_and_subject] {
@@ -154,8 +155,8 @@ impl ThrottleState {
         last_success.is_some_and(|time| now.saturating_duration_since(*time) < SUCCESS_TTL)
     }
 
-    /// The bucket that a try counts in: a caller who succeeded from there before has one of their own, so that neighbours do
-    /// not use it up.
+    /// Selects the attempt's bucket. A caller who has logged in from this address before gets a separate one, which
+    /// others at the same address cannot drain.
     fn bucket_id(&self, attempt: &LoginAttempt, now: Instant) -> Digest {
         if self.succeeded_recently(&attempt.address_and_subject, now) {
             attempt.address_and_subject
@@ -195,7 +196,7 @@ impl ThrottleState {
         }
     }
 
-    /// Drops what is as if it had never been; not for every try, since it looks at everything.
+    /// Drops full buckets and expired successes. Scans everything, so it runs at most once per `REFILL_INTERVAL`.
     fn sweep(&mut self, now: Instant) {
         if self
             .last_sweep
@@ -224,7 +225,7 @@ impl Bucket {
         }
         Self {
             tokens: self.tokens.saturating_add(earned).min(capacity),
-            // What is earned in part is not lost.
+            // Advance by whole intervals, so that progress towards the next token is kept.
             refilled_at: self.refilled_at + REFILL_INTERVAL * earned,
         }
     }
@@ -249,7 +250,7 @@ mod tests {
         LoginAttempt::new(address.parse().expect("an address"), claimed, credential.as_bytes())
     }
 
-    /// Fails until the throttle closes, and says how often.
+    /// Records failures until the throttle rejects an attempt, and returns their number.
     fn fail_until_throttled(throttle: &Throttle, now: Instant, mut next: impl FnMut(usize) -> LoginAttempt) -> usize {
         (0..10_000)
             .take_while(|count| {

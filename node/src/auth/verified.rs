@@ -1,5 +1,5 @@
-//! Tokens that were verified lately. People and machines send the same one with every request, and its signature takes longer
-//! to verify than all else that a node does for a request.
+//! Caches recently verified tokens. Clients send the same token with every request, and verifying its signature takes
+//! longer than the rest of the request.
 
 use std::time::{Duration, Instant};
 
@@ -9,13 +9,14 @@ use quick_cache::sync::Cache;
 
 use super::claims::VerifiedLogin;
 
-/// Capacity of the cache, in tokens: each pod that watches has its own.
+/// Sized for the watch limit, because each watching pod has its own token.
 const CACHE_CAPACITY: usize = confman_api::limits::WATCHES.value;
 
-/// How long a token is remembered. Whoever succeeds is not held up by others who fail, for a while, and only a full look notes it.
+/// Entries expire so that the throttle sees a success regularly: only a full verification records one, and it exempts
+/// the caller from throttling for a limited time.
 const CACHE_TTL: Duration = Duration::from_mins(5);
 
-/// Holders of tokens by the digest of their text, and when they were verified.
+/// Maps a token's digest to its login and the time of verification.
 #[derive(Debug)]
 pub(super) struct VerifiedTokens(Cache<Digest, (VerifiedLogin, Instant)>);
 
@@ -26,13 +27,12 @@ impl Default for VerifiedTokens {
 }
 
 impl VerifiedTokens {
-    /// Whose token it is; none if it has ended, or was not verified lately.
+    /// Returns the cached login, or `None` if the token or the cache entry has expired.
     pub(super) fn get(&self, token: &Digest, now: Timestamp) -> Option<VerifiedLogin> {
         let (verified_login, verified_at) = self.0.get(token)?;
         (now < verified_login.expires_at && verified_at.elapsed() < CACHE_TTL).then_some(verified_login)
     }
 
-    /// The token was verified.
     pub(super) fn insert(&self, token: Digest, verified_login: VerifiedLogin) {
         self.0.insert(token, (verified_login, Instant::now()));
     }

@@ -1,4 +1,4 @@
-//! Command line; every option of `run` can come from the environment too.
+//! Command-line arguments. Every option of `run` can also be set through an environment variable.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -23,12 +23,12 @@ pub use crate::telemetry::logs::LogFormat;
 #[derive(Debug, Parser)]
 #[command(name = "confman-node", version, about)]
 pub struct Args {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What the program can do.
+/// The subcommands of `confman-node`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run a node of a cluster.
@@ -150,13 +150,13 @@ pub struct RunArgs {
     /// downgrade.
     #[arg(long, env = "CONFMAN_ROLLBACK_WINDOW_SECONDS", default_value_t = DEFAULT_ROLLBACK_WINDOW.as_secs())]
     pub rollback_window_seconds: u64,
-    /// Where backups go, and when.
+    /// Backup destination and schedule.
     #[command(flatten)]
     pub backup: BackupArgs,
-    /// How webhooks are sent.
+    /// Webhook delivery options.
     #[command(flatten)]
     pub webhooks: WebhookArgs,
-    /// How it logs.
+    /// Logging options.
     #[command(flatten)]
     pub log: LogArgs,
 }
@@ -198,7 +198,7 @@ pub struct WebhookArgs {
 }
 
 impl WebhookArgs {
-    /// The options; loopback is open in `dev` alone.
+    /// Converts the flags to webhook options. Only `dev` sets `allow_loopback`.
     pub fn options(self, allow_loopback: bool) -> webhooks::Options {
         webhooks::Options {
             secrets_folder: self.webhook_secrets_dir,
@@ -225,15 +225,15 @@ pub struct DevArgs {
     /// Add sample namespaces, values and a pending request, unless /payments exists.
     #[arg(long)]
     pub samples: bool,
-    /// How webhooks are sent; to this machine too.
+    /// Webhook delivery options. Loopback receivers are allowed in dev mode.
     #[command(flatten)]
     pub webhooks: WebhookArgs,
-    /// How it logs.
+    /// Logging options.
     #[command(flatten)]
     pub log: LogArgs,
 }
 
-/// How the program logs; what it logs is said by `CONFMAN_LOG`.
+/// Logging options. `CONFMAN_LOG` sets the level.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct LogArgs {
     /// Log format; `CONFMAN_LOG` sets the level. Default: text on a terminal, otherwise JSON.
@@ -252,7 +252,7 @@ pub struct BackupsArgs {
     pub verify_in: Option<PathBuf>,
 }
 
-/// What `restore` and `recover` make.
+/// The new cluster that `restore` or `recover` creates.
 #[derive(Clone, Debug, clap::Args)]
 pub struct NewClusterArgs {
     /// Data directory. No node may be running on it.
@@ -268,7 +268,7 @@ pub struct NewClusterArgs {
     /// Kubernetes cluster, whose objects the nodes otherwise reject.
     #[arg(long, env = "CONFMAN_STAMP_KEYS")]
     pub stamp_keys: Option<PathBuf>,
-    /// How it logs.
+    /// Logging options.
     #[command(flatten)]
     pub log: LogArgs,
 }
@@ -295,7 +295,7 @@ pub struct RestoreArgs {
     /// File with the new cluster's single-use bootstrap token.
     #[arg(long, env = "CONFMAN_BOOTSTRAP_TOKEN_FILE")]
     pub bootstrap_token_file: Option<PathBuf>,
-    /// What is made.
+    /// The new cluster to create.
     #[command(flatten)]
     pub new: NewClusterArgs,
 }
@@ -313,7 +313,7 @@ pub struct RecoverArgs {
     /// cluster's data aside and start empty.
     #[arg(long, value_name = "HOST:PORT")]
     pub once_at: Option<String>,
-    /// What is made.
+    /// The new cluster to create.
     #[command(flatten)]
     pub new: NewClusterArgs,
 }
@@ -321,12 +321,12 @@ pub struct RecoverArgs {
 /// Options of `keys`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct KeysArgs {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: KeysCommand,
 }
 
-/// What `keys` can do.
+/// The subcommands of `keys`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum KeysCommand {
     /// Generate a key and print it with its hash for `--api-keys-dir`.
@@ -345,13 +345,13 @@ pub enum KeysCommand {
     Revoke {
         /// Name of the key.
         name: String,
-        /// Which cluster.
+        /// The cluster to connect to.
         #[command(flatten)]
         server: ServerArgs,
     },
 }
 
-/// How a cluster is reached by `keys`.
+/// Connection options of the `keys` subcommands.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ServerArgs {
     /// Comma-separated URLs of nodes.
@@ -387,17 +387,17 @@ pub struct IssueArgs {
     /// Expiry time, such as `2027-01-01T00:00:00Z`.
     #[arg(long, value_parser = parse_time)]
     pub expires_at: Option<Timestamp>,
-    /// Which cluster.
+    /// The cluster to connect to.
     #[command(flatten)]
     pub server: ServerArgs,
 }
 
-/// A head that was noted earlier and kept where who can write the export cannot: so many events, the last with this hash.
+/// A trusted head of the audit chain, recorded earlier and stored out of reach of anyone who can modify the export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Anchor {
-    /// Number of events; at least one.
+    /// Number of events up to this head; at least one.
     pub count: u64,
-    /// Hash of the last of them.
+    /// Hash of the event at position `count`.
     pub hash: Digest,
 }
 
@@ -405,7 +405,7 @@ impl Anchor {
     /// Parses `COUNT:sha256:HEX`.
     ///
     /// # Errors
-    /// What it must look like.
+    /// Returns a message that describes the expected format.
     pub fn parse(text: &str) -> Result<Self, String> {
         let parts = text.split_once(':');
         let parsed = parts.and_then(|(count, hash)| {
@@ -420,12 +420,12 @@ impl Anchor {
 /// Options of `audit`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AuditArgs {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: AuditCommand,
 }
 
-/// What `audit` can do.
+/// The subcommands of `audit`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum AuditCommand {
     /// Verify the hash chain of an export. Exits with 1 and names the line if an event was altered, dropped, inserted
@@ -450,18 +450,18 @@ pub struct HealthcheckArgs {
     pub ready: bool,
 }
 
-/// [`confman_api::limits::LOGIN_FAILURES`] as an option has it.
+/// The default of `--login-failures`: [`confman_api::limits::LOGIN_FAILURES`] as a `u32`.
 pub fn default_login_failures() -> u32 {
     u32::try_from(limits::LOGIN_FAILURES.value).unwrap_or(u32::MAX)
 }
 
-/// Time in which an upgrade can be taken back.
+/// How long a cluster can still be downgraded after an upgrade.
 pub const DEFAULT_ROLLBACK_WINDOW: Duration = Duration::from_hours(1);
 
-/// Time between two comparisons of the replicas.
+/// Interval between replica consistency checks.
 pub const DEFAULT_COMPARE_INTERVAL: Duration = Duration::from_mins(1);
 
-/// What a volume of the usual size keeps back: minutes of writes, and a snapshot of a small state.
+/// On a typical volume, enough for several minutes of writes and a snapshot of a small state.
 pub const fn default_disk_reserve_bytes() -> u64 {
     256 << 20
 }

@@ -1,4 +1,4 @@
-//! `confman-node audit`: verifies exports of the audit trail, line by line, in the memory of one line.
+//! `confman-node audit`: verifies the hash chain of an audit log export, holding only one line in memory at a time.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _, Write as _};
@@ -15,87 +15,58 @@ pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
 pub use crate::compat::cli_audit::*;
 
-/// What a verified export is.
+/// Summary of an export that passed verification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedExport {
     /// Number of events, hidden ones included.
     pub events: u64,
-    /// Number of events that are not shown.
+    /// Number of events whose contents the export hides.
     pub hidden: u64,
-    /// Hash of the last.
+    /// Hash of the last event.
     pub hash: Digest,
-    /// True if the export says how many events there are. Otherwise some may be missing at the end.
+    /// Whether the export has its final line with the event count. Without it, truncation cannot be detected.
     pub has_end: bool,
 }
 
-/// Why an export does not verify.
+/// Why an export failed verification. Line numbers start at 1.
 #[derive(Debug, thiserror::Error)]
 pub enum VerifyError {
-    /// It cannot be read.
     #[error("line {line} cannot be read")]
     Read {
-        /// From 1.
         line: u64,
-        /// Why.
         #[source]
         source: io::Error,
     },
-    /// Longer than any line of an export.
+    /// The line is longer than any valid export line.
     #[error("line {line} is longer than {}", limits::AUDIT_LINE.text())]
-    TooLong {
-        /// From 1.
-        line: u64,
-    },
-    /// Not what an export is made of, or cut off.
+    TooLong { line: u64 },
+    /// The line cannot be parsed, or is truncated.
     #[error("line {line} is no line of an export: {detail}")]
-    Malformed {
-        /// From 1.
-        line: u64,
-        /// Why.
-        detail: String,
-    },
-    /// A line where there may be none of its kind.
+    Malformed { line: u64, detail: String },
+    /// A begin line that is not first, or any line after the end line.
     #[error("line {line} is out of place: {detail}")]
-    Misplaced {
-        /// From 1.
-        line: u64,
-        /// Why.
-        detail: &'static str,
-    },
-    /// The chain does not hold.
+    Misplaced { line: u64, detail: &'static str },
+    /// The hash chain is broken.
     #[error("line {line}: {error}")]
-    Chain {
-        /// From 1.
-        line: u64,
-        /// How.
-        error: ChainError,
-    },
-    /// The last line counts wrongly.
+    Chain { line: u64, error: ChainError },
+    /// The end line's count of hidden events is wrong.
     #[error("line {line} says that {expected} events are hidden, {given} are")]
     HiddenCount {
-        /// From 1.
         line: u64,
-        /// As it says.
+        /// The count in the end line.
         expected: u64,
-        /// As counted.
+        /// The count found in the export.
         given: u64,
     },
-    /// The event that the anchor names has another hash: everything up to it may have been made anew.
+    /// The anchored event has a different hash, so everything up to it may have been rewritten.
     #[error("line {line}: event number {} has the hash {given}, the head given is {}", anchor.count, anchor.hash)]
-    OtherHead {
-        /// From 1.
-        line: u64,
-        /// As given.
-        anchor: Anchor,
-        /// As found.
-        given: Digest,
-    },
-    /// Fewer events than the anchor names.
+    OtherHead { line: u64, anchor: Anchor, given: Digest },
+    /// The export has fewer events than the anchor.
     #[error("the export has {given} events, the head given says that there were {expected}")]
     BeforeHead {
-        /// As found.
+        /// The number of events in the export.
         given: u64,
-        /// As the anchor says.
+        /// The anchor's count.
         expected: u64,
     },
 }
@@ -143,10 +114,10 @@ fn report(verified: &VerifiedExport) -> io::Result<()> {
     Ok(())
 }
 
-/// Verifies the export that `input` gives, and that `anchor` is a part of it.
+/// Verifies an export and, if given, that its chain contains `anchor`.
 ///
 /// # Errors
-/// The first thing that is wrong.
+/// Returns the first problem found.
 pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<VerifiedExport, VerifyError> {
     let mut verifier = ExportVerifier {
         lines: 0,
@@ -162,7 +133,7 @@ pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verifie
     verifier.finish()
 }
 
-/// Reads the next line, without its newline; false behind the last.
+/// Reads the next line without its newline. Returns `false` at the end of the input.
 fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Result<bool, VerifyError> {
     line.clear();
     let limit = limits::AUDIT_LINE.value;
@@ -178,7 +149,7 @@ fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Resul
     Ok(!line.is_empty())
 }
 
-/// How far a verification is.
+/// The state of a verification in progress.
 struct ExportVerifier {
     lines: u64,
     chain: Chain,

@@ -1,5 +1,5 @@
-//! `confman-node dev`: one node without Kubernetes and TLS, and without approval where nobody asks for it, for trying the
-//! interface: as a program by an API key, or as two people by tokens.
+//! `confman-node dev`: a single node for trying the API, without Kubernetes or TLS. It comes with one API key and two
+//! sample users, and requires no approval unless a namespace is configured to.
 
 mod people;
 mod persistent_file;
@@ -41,9 +41,9 @@ use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks;
 use crate::telemetry::spans;
 
-/// Name of the one API key.
+/// Name of dev mode's only API key.
 const KEY_NAME: &str = "dev";
-/// One node elects itself at once; a busy machine may take its time.
+/// A single node elects itself immediately; the margin is for busy machines.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Shell commands that write and read with the API key.
@@ -52,10 +52,10 @@ curl -sS -X PUT -H "X-API-Key: $KEY" -H 'Content-Type: application/json' -d '100
 curl -sS -H "X-API-Key: $KEY" $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" -H 'Accept: text/plain' $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" $url/audit"#;
-/// The main job by two people, as commands for a shell that knows `url`, `ADA` and `BOB`.
+/// Shell commands that walk two users through submitting and approving a change. They use `url`, `ADA` and `BOB`.
 const REVIEW_WALKTHROUGH: &str = include_str!("dev/people.txt").trim_ascii_end();
 
-/// Runs until Ctrl-C; a temporary folder goes away with it.
+/// Runs until Ctrl-C. Without `--data-dir`, the data is deleted on exit.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
@@ -81,7 +81,7 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
         None
     };
     if let Err(error) = print_welcome(&node, dir, &key, &users, samples.as_deref()) {
-        // `dev | head -1` closes the pipe; the node serves all the same.
+        // `dev | head -1` closes the pipe; keep serving anyway.
         tracing::warn!(%error, "the welcome cannot be written");
     }
     tokio::select! {
@@ -94,7 +94,7 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
     Ok(())
 }
 
-/// Starts one node on the loopback and bootstraps it.
+/// Starts a single node on the loopback interface and bootstraps it.
 pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let cluster_id = cluster_id(dir)?;
@@ -141,14 +141,14 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
     Ok(node)
 }
 
-/// The id of the cluster in `folder`; a new one for an empty folder.
+/// Returns the cluster ID stored in `dir`, generating one on first use.
 fn cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
     let text = read_or_create(dir, "cluster-id", || Ok(uuid::Uuid::new_v4().to_string().into_bytes()))?;
     let text = String::from_utf8(text).context("the file cluster-id is damaged")?;
     ClusterId::parse(text.trim()).context("the file cluster-id is damaged")
 }
 
-/// The file of the key that seals secrets in `folder`; a new key for an empty one.
+/// Returns the path of the encryption key file in `dir`, generating a key on first use.
 fn sealing_keys(dir: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
     read_or_create(dir, name, || {

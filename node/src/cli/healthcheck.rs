@@ -1,4 +1,4 @@
-//! `confman-node healthcheck`: asks a node's probe routes, for containers without a shell.
+//! `confman-node healthcheck`: queries a node's health endpoints, for containers without a shell.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -9,10 +9,9 @@ use anyhow::Context as _;
 use super::args::HealthcheckArgs;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// Probe answers are short.
 const MAX_RESPONSE_BYTES: u64 = 16 * 1024;
 
-/// Runs `healthcheck`; an error is the answer "no".
+/// Runs `healthcheck`. An error means that the node is unhealthy or unreachable.
 pub fn run(args: &HealthcheckArgs) -> anyhow::Result<()> {
     let path = if args.ready { "/health/ready" } else { "/health" };
     let mut stream = TcpStream::connect_timeout(&args.address, TIMEOUT).context("no connection")?;

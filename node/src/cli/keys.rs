@@ -1,4 +1,5 @@
-//! `confman-node keys`: makes API keys and the digests that their files hold, and has the cluster issue and revoke its own.
+//! `confman-node keys`: generates and hashes file-based API keys, and issues, lists and revokes keys through a running
+//! cluster.
 
 use std::io::{BufRead as _, Write};
 use std::path::Path;
@@ -13,7 +14,6 @@ use confman_core::api_key::KeyScope;
 use super::args::{IssueArgs, KeysArgs, KeysCommand, ServerArgs};
 use crate::auth::api_keys::{digest_of, generate};
 
-/// Longest wait for one answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs `keys`.
@@ -84,7 +84,7 @@ async fn list(server: &ServerArgs, out: &mut impl Write) -> anyhow::Result<()> {
     }
 }
 
-/// Name, scope and how it ends, with tabs between.
+/// Formats a key's name, scope and expiry or revocation as a tab-separated line.
 fn format_key(key: &ApiKeyView) -> String {
     let namespace = key.scope.namespace.as_ref().map_or("/".to_owned(), ToString::to_string);
     let rights = if key.scope.read_only { "read" } else { "all" };

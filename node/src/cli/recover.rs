@@ -1,5 +1,5 @@
-//! `confman-node restore` and `recover`: make the volume of a new cluster's first node from what another cluster has left;
-//! and `backups`, which lists what there is to restore.
+//! Disaster recovery commands. `restore` (from a backup) and `recover` (from a surviving volume) prepare the volume of
+//! a new cluster's first node; `backups` lists and verifies backups.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -17,7 +17,7 @@ use crate::tasks::backup::Destination;
 use crate::tasks::backup::fetch::{self, BackupSelector};
 use crate::time::now;
 
-/// Lists the backups at a place, and says of each whether it can be restored, if that is asked.
+/// Lists the backups at `--backup-url`. With `--verify-in`, also test-restores each one.
 pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
     block_on(async {
         let mut out = std::io::stdout();
@@ -49,7 +49,7 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
     })
 }
 
-/// Restores `backup` into `folder`, which is removed again; how many audit events it has.
+/// Restores `backup` into a temporary directory, verifies its audit chain and returns the number of events.
 async fn verify(source: &Destination, backup: &BackupView, dir: tempfile::TempDir) -> anyhow::Result<u64> {
     let new = NewCluster {
         cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
@@ -109,8 +109,8 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
     })
 }
 
-/// Why an init container has nothing to restore. A volume that is lost later must not begin the cluster a second time: the token
-/// is gone by then.
+/// Returns why an init container should skip the restore, if it should. The bootstrap token is deleted after bootstrap,
+/// so a volume lost later does not start the cluster a second time.
 fn skip_reason(args: &RestoreArgs) -> Option<&'static str> {
     let first = args.once_at.as_ref()?;
     let has_token = args.bootstrap_token_file.as_ref().is_some_and(|file| file.exists());

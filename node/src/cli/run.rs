@@ -1,4 +1,4 @@
-//! `confman-node run`: a node until it is told to stop, or cannot go on.
+//! `confman-node run`: runs a node until it receives a signal or hits a fatal error.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -19,13 +19,13 @@ use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks::address::local_ipv6_networks;
 use crate::telemetry::spans;
 
-/// Status of a node that stopped because its storage or its Raft failed.
+/// Exit code after a storage or Raft failure.
 const FATAL_EXIT_CODE: u8 = 70;
 
-/// Longest wait for blocking work once the node has stopped or failed.
+/// How long to wait for blocking tasks after the node has stopped or failed.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The node could not go on; it must be looked at before it is started again.
+/// A storage or Raft failure that stopped the node. It should be investigated before a restart.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct FatalError(String);
@@ -60,7 +60,7 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
     })
 }
 
-/// Every connection is a file. Systems give few for the sake of old programs, and let those that ask have more.
+/// Raises the soft limit on open files to the hard limit, because every connection needs a file descriptor.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
@@ -125,21 +125,21 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
     }
 }
 
-/// Runs `node` on a runtime of its own.
+/// Runs `node` to completion on a new multi-threaded runtime.
 pub fn block_on(node: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let result = runtime.block_on(node);
-    // A thread that hangs in a broken disk must not keep the process.
+    // A thread stuck on a broken disk must not keep the process alive.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     result
 }
 
-/// Prints the error, if any, and says with the status what kind it was.
+/// Prints the error, if any, and maps the result to an exit code.
 pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;
     };
-    // Before logging began there is no other way to say it; after, it is said twice rather than not at all.
+    // Logging may not be initialised yet. If it is, reporting the error twice is better than not at all.
     eprintln!("confman-node: {error:#}");
     if error.is::<FatalError>() {
         return ExitCode::from(FATAL_EXIT_CODE);

@@ -1,4 +1,4 @@
-//! What a handler takes from a request: caller, query, cursor, body and concurrency slot.
+//! Extracts a handler's inputs from a request: caller, query, path, cursor, body and concurrency slot.
 
 pub mod body;
 pub mod concurrency;

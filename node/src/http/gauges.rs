@@ -1,10 +1,10 @@
-//! Collects the gauges of a node's parts for a scrape.
+//! Samples gauges from the node's components for each Prometheus scrape.
 
 use super::App;
 use crate::telemetry::metrics::{Metrics, ScrapeInputs};
 
 impl Metrics {
-    /// The exposition, with gauges as of now.
+    /// Renders all metrics in the exposition format, with current gauge values.
     pub fn expose(&self, app: &App) -> Result<String, std::fmt::Error> {
         self.render(&ScrapeInputs {
             raft: &app.raft,

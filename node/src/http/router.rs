@@ -1,6 +1,12 @@
-//! The one entrance: every request of every port passes here, is bounded, authenticated by its row in the route table,
-//! and leaves with its ids, its metrics and, when it failed, a problem. What has no row is denied, except the console's files
-//! and the redirects of unversioned paths.
+//! Routes every HTTP request, on every port, through the same steps:
+//!
+//! 1. Check the header and connection limits, and take a concurrency slot.
+//! 2. Authenticate the caller as the route table requires.
+//! 3. For a long poll, wait for a change.
+//! 4. Run the route's handler, with a timeout and a panic guard.
+//! 5. Add trace IDs, record metrics, and turn an error into a problem response.
+//!
+//! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths.
 
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -35,12 +41,12 @@ use crate::net::serve::connections::Connection;
 use crate::shares::Quota;
 use crate::telemetry::trace::Trace;
 
-/// Route label of what has no row.
+/// The route label in metrics for requests that match no route.
 const NO_ROUTE: &str = "none";
-/// Method label where the client could send any text as the method.
+/// The method label in metrics for requests whose method could be arbitrary text.
 const ANY_METHOD: &str = "any";
 
-/// The router of one port.
+/// Builds the router for all routes of `port`.
 pub fn router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
@@ -95,7 +101,7 @@ async fn respond(
     request: Request<Body>,
 ) -> Response<Body> {
     let uri = request.uri().clone();
-    // Waiting for a change is not work: it has a bound of its own.
+    // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIME.duration() + poll::longest_wait(route, &uri);
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observer.trace().clone(), request, &mut waited);
@@ -116,7 +122,7 @@ async fn respond(
 fn timeout_problem(route: &Route) -> Problem {
     match route.method {
         Method::Get => Problem::new(ProblemType::RequestTimeout, "the request took too long"),
-        // Its body has a shorter time, so it was there: what it asks for may have been done, or goes on.
+        // The body timeout is shorter, so the body did arrive: the write may have been applied, or may still be.
         Method::Put | Method::Patch | Method::Delete | Method::Post => Problem::new(
             ProblemType::OutcomeUnknown,
             "the request timed out; it may have taken effect, or still do so",
@@ -137,7 +143,7 @@ async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> R
     )
 }
 
-/// The answer to a request without a row.
+/// Builds the response for a request that matches no route.
 fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
     let observer = RequestObserver::begin(ANY_METHOD, NO_ROUTE, request.headers());
     let mut response = problem_response(app, Problem::new(kind, detail), request.uri().path(), &observer);
@@ -152,7 +158,7 @@ fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &Requ
     reply::problem(&problem)
 }
 
-/// Does what `request` asks for, and tells how long it `waited` for a change.
+/// Admits, authenticates and dispatches `request`. Sets `waited` to the time spent in a long poll.
 async fn handle(
     app: &App,
     route: &'static Route,
@@ -168,14 +174,14 @@ async fn handle(
     {
         return Err(connection_limit_problem(connection));
     }
-    // Reads have no body. One that is sent all the same must not be kept while the read waits.
+    // Drop any body sent with a GET, so that it is not held in memory while the read waits.
     let body = if route.method == Method::Get {
         drop(body);
         Body::empty()
     } else {
         body
     };
-    // To find out who calls is work already.
+    // Take the slot first, because authentication already costs CPU time.
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
@@ -184,14 +190,14 @@ async fn handle(
         return Ok(unchanged);
     }
     if !waited.is_zero() {
-        // The credential may have ended meanwhile.
+        // The credential may have expired or been revoked during the long poll.
         ctx.caller = authenticate(app, route, ctx.head()).await?;
     }
     if route.access == Access::Known && route.method != Method::Get {
         let principal = ctx.actor()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
-    // Values and views are read most often: such a request is not to carry, and copy, what the largest handler needs.
+    // Call the two hottest handlers directly, to avoid allocating and copying the large future of `dispatch`.
     if ctx.route.id == RouteId::ReadConfig {
         return config::read(app, &ctx).await;
     }
@@ -201,7 +207,7 @@ async fn handle(
     Box::pin(dispatch(app, &ctx, body)).await
 }
 
-/// A place among those who are worked for. Probes and metrics must work when everything else is busy.
+/// Takes a concurrency slot. Probes and metrics need none, so that they keep working under overload.
 fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<RequestSlot>, Problem> {
     let limiter = match route.access {
         Access::Open => return Ok(None),
@@ -214,7 +220,7 @@ fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<Request
     RequestSlot::begin_within(quota, limiter, address).map(Some)
 }
 
-/// One handler a route.
+/// Calls the handler of the matched route.
 async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     match ctx.route.id {
         RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).await,
@@ -292,7 +298,7 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 async fn authenticate(app: &App, route: &Route, head: &Parts) -> Result<Caller, Problem> {
     match route.access {
         Access::Open => Ok(Caller::Anyone),
-        // The handshake of that port lets nobody else in.
+        // The internal port's TLS handshake only accepts the operator's client certificate.
         Access::Courier => Ok(Caller::Courier),
         Access::Known => login::log_in(&app.authenticator, route, head).await,
     }

@@ -1,7 +1,7 @@
-//! A refusal that the client can hear: whatever of the body was not read is thrown away before the answer goes out.
+//! Drains an unread request body before the response is sent, so that the client receives a rejection.
 //!
-//! HTTP/1 has one connection for both directions. Closing it while the client still sends makes its system report a
-//! broken connection in place of the answer (RFC 9112, section 9.6). HTTP/2 resets the one stream and needs none of it.
+//! Closing an HTTP/1 connection while the client is still sending makes it see a connection reset instead of the
+//! response (RFC 9112, section 9.6). HTTP/2 resets only the stream, and needs no draining.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -17,18 +17,18 @@ use hyper::body::{Body as _, Frame, SizeHint};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// Most that is thrown away for one request; who sends more hears of it only by the connection.
+/// A client that sends more than this only sees the connection close.
 const MAX_DRAIN_BYTES: usize = 16 << 20;
-/// Longest that the answer waits for the next piece of it.
+/// Maximum wait for the next chunk of the body.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
-/// Longest that the answer waits for all of it.
+/// Maximum wait for the whole body.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What a handler left of a body.
+/// The part of a request body that the handler did not read.
 pub struct UnreadBody(Option<oneshot::Receiver<Body>>);
 
 impl UnreadBody {
-    /// Reads and forgets it, up to a bound in bytes and in time. To be called once the handler has let go of its
+    /// Reads and discards the remainder, within size and time limits. Call it after the handler has dropped the
     /// request.
     pub async fn discard(self) {
         let Some(body) = self.0.and_then(|mut left| left.try_recv().ok()) else {
@@ -42,7 +42,8 @@ impl UnreadBody {
     }
 }
 
-/// Lends the body of `request` to the handler. A client that asks first (`Expect: 100-continue`) has sent nothing.
+/// Wraps the body so that its unread part is handed back when the handler drops it. Skipped for HTTP/2, and for
+/// `Expect: 100-continue`, where the client has not sent the body yet.
 pub fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) {
     if request.version() > Version::HTTP_11 || request.headers().contains_key(EXPECT) || request.body().is_end_stream()
     {
@@ -58,7 +59,7 @@ pub fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) 
     (wrapped, UnreadBody(Some(receiver)))
 }
 
-/// A body that comes back when its reader drops it.
+/// A body that sends its unread part back when dropped.
 struct ReturnOnDrop {
     body: Body,
     sender: Option<oneshot::Sender<Body>>,
@@ -91,7 +92,7 @@ impl hyper::body::Body for ReturnOnDrop {
 impl Drop for ReturnOnDrop {
     fn drop(&mut self) {
         if let Some(sender) = self.sender.take() {
-            // Nobody waits for it if the connection is gone.
+            // The receiver is gone if the connection has closed.
             let _ = sender.send(std::mem::take(&mut self.body));
         }
     }
@@ -118,7 +119,7 @@ mod tests {
         let counted = Arc::clone(&sent);
         let slow = stream::iter(0..5).then(move |_| {
             counted.fetch_add(1, Ordering::SeqCst);
-            // A slow client, well within the bound of one piece.
+            // A slow client, well within the stall timeout.
             tokio::time::sleep(STALL_TIMEOUT / 4).map(|()| Ok(Bytes::from_static(b"x")))
         });
         let stopped = stream::iter([Ok(Bytes::from_static(b"x"))]).chain(stream::pending());

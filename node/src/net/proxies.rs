@@ -1,4 +1,4 @@
-//! The address of a client that connects through reverse proxies.
+//! Determines the address of a client that connects through reverse proxies.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 /// Where Istio's sidecar connects from over IPv6. Over IPv4 it uses 127.0.0.6.
 const ISTIO_SIDECAR: Ipv6Addr = Ipv6Addr::from_bits(6);
 
-/// The proxies whose `X-Forwarded-For` is believed. Cheap to clone.
+/// The proxies whose `X-Forwarded-For` header is trusted. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct TrustedProxies(Arc<[Network]>);
 
@@ -26,8 +26,8 @@ impl TrustedProxies {
         self.0.iter().any(|network| network.contains(address))
     }
 
-    /// The rightmost hop that is not a trusted proxy; a client can forge anything left of it. Where the header ends or is malformed,
-    /// the last trusted hop.
+    /// Returns the rightmost hop that is not a trusted proxy; a client can forge anything left of it. If the header
+    /// runs out or is malformed, returns the last trusted hop.
     pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if !self.contains(peer) {
             return peer;
@@ -45,7 +45,7 @@ impl TrustedProxies {
     }
 }
 
-/// An address, with the port or brackets that some load balancers add.
+/// Parses an address, ignoring the port or brackets that some load balancers add.
 fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
     let hop = std::str::from_utf8(hop).ok()?.trim();
     let unbracketed = hop.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));

@@ -11,13 +11,13 @@ use crate::auth::certificates::CertificateChain;
 pub struct RemoteAddress(pub IpAddr);
 
 impl RemoteAddress {
-    /// Where a request comes from.
+    /// Returns the request's client address, or `0.0.0.0` if none was recorded.
     pub fn of(head: &Parts) -> IpAddr {
         let address = head.extensions.get::<Self>().map(|Self(address)| *address);
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
     }
 }
 
-/// What the client of a connection proved to hold the key of, put into each of its requests.
+/// The client's certificate chain from the TLS handshake, attached to each request on the connection.
 #[derive(Clone, Debug)]
 pub struct PeerCertificates(pub CertificateChain);

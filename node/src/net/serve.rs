@@ -1,4 +1,4 @@
-//! One accept loop for every port: bounded connections, TLS where asked for, HTTP/1 and HTTP/2, graceful stop.
+//! The accept loop used by every port: connection limits, optional TLS, HTTP/1 and HTTP/2, and graceful shutdown.
 
 pub mod connections;
 mod response_body;
@@ -38,15 +38,15 @@ pub use crate::compat::net_serve::*;
 use crate::telemetry::metrics::Metrics;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// After a failed accept (out of file descriptors, say) the loop must not spin.
+/// Keeps the loop from spinning after a failed accept, such as when out of file descriptors.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
-/// Read buffer of an HTTP/1 connection. Headers over [`limits::HEADER`] that fit it are refused with a problem.
+/// Read buffer of an HTTP/1 connection. Headers that exceed [`limits::HEADER`] but fit in it get a problem response.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// How long a client may take nothing of an answer.
+/// How long a client may go without reading any of a response.
 const STALL_TIMEOUT: Duration = limits::STANDSTILL.duration();
-/// How long a connection may stay without a request.
+/// How long a connection may stay open without a request.
 const IDLE_TIMEOUT: Duration = limits::HEADER_TIME.duration();
-/// How long a connection without a place may stay: the next one may find a place.
+/// Lifetime of a connection over the limit. Short, so that the client reconnects and may get a slot.
 const OVERFLOW_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
@@ -57,7 +57,7 @@ pub struct FlowControlWindows {
 }
 
 impl FlowControlWindows {
-    /// For handlers that read at once: the largest body, and a second one.
+    /// For handlers that read immediately: a stream fits the largest body, and a connection two of them.
     pub const WIDE: Self = Self {
         stream: 2 << 20,
         connection: 4 << 20,
@@ -71,46 +71,42 @@ impl FlowControlWindows {
     };
 }
 
-/// A bound port and what is served on it.
+/// A bound socket with its router and settings.
 pub struct Listener {
-    /// For logs.
+    /// The port's name in logs and metrics.
     pub name: &'static str,
-    /// The socket.
     pub socket: TcpListener,
-    /// TLS, where the port has it.
+    /// `None` for plain HTTP.
     pub tls: Option<Reloadable<ServerConfig>>,
-    /// Handlers.
     pub router: Router,
-    /// Counts whom the handshake refuses.
+    /// Counts rejected TLS handshakes.
     pub metrics: Metrics,
-    /// How many connections it keeps open.
     pub limits: ConnectionLimits,
-    /// Whose `X-Forwarded-For` it believes.
     pub proxies: TrustedProxies,
-    /// How much unread data it buffers.
+    /// How much unread HTTP/2 data is buffered.
     pub windows: FlowControlWindows,
 }
 
-/// The other side of a connection, as each of its requests knows it.
+/// The per-connection data that is attached to each request.
 #[derive(Clone)]
 struct ClientInfo {
     remote: RemoteAddress,
     proxies: TrustedProxies,
     connection: Connection,
-    /// What it proved to hold the key of.
+    /// The certificate chain from the TLS handshake, if the client sent one.
     certificates: Option<PeerCertificates>,
-    /// How long it may stay without a request, unless it showed who it is.
+    /// Does not apply to clients that presented a certificate.
     idle_timeout: Duration,
 }
 
-/// Binds a port; an unspecified address stands for both IP families.
+/// Binds a port. An unspecified address listens on both IPv4 and IPv6.
 pub async fn bind(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
     let socket = confman_api::listen::bind(address).await?;
     let bound = socket.local_addr()?;
     Ok((socket, bound))
 }
 
-/// Accepts until `stop`, then lets each connection finish the request it is at. Tasks are tracked by `tasks`.
+/// Accepts connections until `stop` is cancelled, then lets each finish its current requests. `tasks` tracks them.
 pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationToken) {
     let Listener {
         name,
@@ -185,7 +181,7 @@ fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> B
     builder
 }
 
-/// What the client showed in the handshake, leaf first.
+/// Returns the chain that the client presented in the handshake, leaf first.
 fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
     let certificates = connection.peer_certificates()?;
     let chain: CertificateChain = certificates
@@ -207,12 +203,12 @@ async fn handle_connection(
     }
     match acceptor {
         None => serve_http(stream, builder, served, stop).await,
-        // On the heap: a connection without TLS has no room for one with it.
+        // Boxed, so that plain connections do not carry the much larger TLS future.
         Some(acceptor) => Box::pin(serve_tls(stream, acceptor, builder, served, stop)).await,
     }
 }
 
-/// A handshake that is to come.
+/// The inputs of a connection's TLS handshake.
 struct TlsHandshake {
     port: &'static str,
     acceptor: TlsAcceptor,
@@ -275,7 +271,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             })
         }
     });
-    // On the heap, so that the task does not keep room for moving it.
+    // Boxed, so that the task does not reserve extra space for moving it.
     let mut served =
         Box::pin(builder.serve_connection(TokioIo::new(WriteTimeout::new(stream, STALL_TIMEOUT)), service));
     let should_close = async {
@@ -292,7 +288,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         }
         () = should_close => {
             served.as_mut().graceful_shutdown();
-            // What it has not taken by then it does not want.
+            // Give up on whatever the client has not read by then.
             tokio::time::timeout(idle_timeout, served).await.unwrap_or(Ok(()))
         }
     };

@@ -1,5 +1,7 @@
-//! TLS between nodes and towards the courier: one CA per cluster, and a URI name in each certificate that says what its
-//! holder is. A certificate of the right CA for another purpose, or for another cluster, is refused in the handshake.
+//! Builds the TLS configuration of each port.
+//!
+//! Peers and the operator use mutual TLS with one CA per cluster. Each certificate has a URI SAN that names its cluster
+//! and role, so the handshake rejects one from the right CA that is for another role or cluster.
 
 mod files;
 mod reload;
@@ -30,45 +32,39 @@ pub use crate::compat::net_tls::*;
 /// Why TLS could not be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A file is missing or is no PEM of the right kind.
+    /// A file is missing or is not PEM of the expected kind.
     #[error("cannot read {}", .path.display())]
     Read {
-        /// The file.
         path: PathBuf,
-        /// Why.
         source: rustls::pki_types::pem::Error,
     },
-    /// A file has no certificate.
+    /// A file contains no certificate.
     #[error("there is no certificate in {}", .path.display())]
-    Empty {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The TLS library refused certificate or key.
+    Empty { path: PathBuf },
+    /// rustls rejected the certificate or key.
     #[error("cannot use the certificates")]
     Rustls(#[from] rustls::Error),
-    /// The TLS library refused the CA.
+    /// rustls rejected the CA.
     #[error("cannot use the CA")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
-    /// This node's own certificate does not say that it is a node of this cluster.
+    /// This node's certificate does not identify it as a node of this cluster.
     #[error("the certificate of this node does not name {expected}")]
     WrongName {
-        /// The URI that is missing.
+        /// The missing URI SAN.
         expected: String,
     },
 }
 
-/// What the holder of a certificate is.
+/// The role that a cluster certificate grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateRole {
-    /// A node of the cluster.
     Node,
     /// The operator.
     Courier,
 }
 
 impl CertificateRole {
-    /// The URI that a certificate of this holder carries in its subject alternative names.
+    /// The URI SAN that a certificate must carry for this role.
     pub fn uri(self, cluster_id: &ClusterId) -> String {
         let name = match self {
             Self::Node => "node",
@@ -78,7 +74,7 @@ impl CertificateRole {
     }
 }
 
-/// CA, certificate and key of this node.
+/// This node's CA roots, certificate and key.
 struct NodeTls {
     cluster_id: ClusterId,
     provider: Arc<CryptoProvider>,
@@ -106,7 +102,8 @@ impl NodeTls {
         })
     }
 
-    /// Client side of the peer port: the server must be a node of this cluster under the name that was dialled.
+    /// Client side of the peer port: the server must be a node of this cluster, with a certificate for the dialled
+    /// host.
     fn peer_client(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let web_pki =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
@@ -128,7 +125,7 @@ impl NodeTls {
         self.server(CertificateRole::Node, &[b"h2"])
     }
 
-    /// Server side of the internal port: only the courier of this cluster.
+    /// Server side of the internal port: accepts only this cluster's operator.
     fn internal_server(&self) -> Result<Arc<ServerConfig>, TlsError> {
         self.server(CertificateRole::Courier, &[b"h2", b"http/1.1"])
     }
@@ -144,7 +141,7 @@ impl NodeTls {
             .with_protocol_versions(&[&rustls::version::TLS13])?
             .with_client_cert_verifier(Arc::new(verifier))
             .with_single_cert(self.chain.clone(), self.key.clone_key())?;
-        // A session that is resumed shows no certificate, which may have ended since.
+        // Disable resumption: a resumed session presents no certificate, and the original may have expired since.
         config.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
         config.alpn_protocols = alpn.iter().map(|name| name.to_vec()).collect();
@@ -152,21 +149,22 @@ impl NodeTls {
     }
 }
 
-/// Server side of the public port; a client certificate from whoever has one.
+/// Server side of the public port, where a client certificate is optional.
 fn public_server(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .with_client_cert_verifier(Arc::new(OptionalClientCertVerifier::new(client_ca)))
         .with_single_cert(material.chain.clone(), material.key.clone_key())?;
-    // A session that is resumed asks for no certificate: who first came before the CA of people was known never could log in.
+    // Disable resumption: a client that first connected before the client CA was configured would never be asked for a
+    // certificate.
     config.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Arc::new(config))
 }
 
-/// Why a handshake was refused, in the words of a metric.
+/// Returns the metric label for a failed handshake.
 #[expect(clippy::wildcard_enum_match_arm, reason = "rustls adds reasons from time to time")]
 pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
@@ -183,7 +181,7 @@ pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     }
 }
 
-/// True if the certificate is for `host`, a name or an address.
+/// Returns `true` if the certificate is valid for `host`, a DNS name or IP address.
 pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let Ok(name) = ServerName::try_from(host) else {
         return false;
@@ -204,7 +202,7 @@ fn has_uri_san(certificate: &CertificateDer<'_>, uri: &str) -> bool {
     names.value.general_names.iter().any(matches)
 }
 
-/// The certificate is valid, but for another holder.
+/// The certificate is valid, but for another role or cluster.
 #[derive(Debug, thiserror::Error)]
 #[error("the certificate does not name {expected}")]
 struct MissingUriSan {
@@ -266,7 +264,7 @@ impl ServerCertVerifier for NodeServerVerifier {
     }
 }
 
-/// Verifies that a client is the expected kind of holder of this cluster.
+/// Verifies that a client has the expected role in this cluster.
 #[derive(Debug)]
 struct RoleClientVerifier {
     web_pki: Arc<dyn ClientCertVerifier>,

@@ -1,4 +1,4 @@
-//! Whom a node lets in: the keys it was started with, and what the state says.
+//! Builds the node's `Authenticator` from its options and replicated state.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::auth::authenticator::Authenticator;
 use crate::auth::service_accounts::ServiceAccountIssuer;
 use crate::auth::source::StateAuthSource;
 
-/// The keys of files, and the authenticator that uses them; one of the tasks follows the issuer of service accounts.
+/// Returns the file-based API keys and the authenticator that uses them. Spawns the task that reloads the
+/// `ServiceAccount` issuer.
 pub(super) fn build_authenticator(
     options: &NodeOptions,
     state: StateReader,

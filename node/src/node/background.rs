@@ -1,4 +1,4 @@
-//! What a node does by itself, until it stops.
+//! Spawns the node's background tasks. Leader-only tasks watch a shared `leading` channel.
 
 use std::sync::Arc;
 
@@ -9,7 +9,6 @@ use crate::raft::{comparison, leader_transfer, leadership, upgrade};
 use crate::tasks::schedule;
 
 impl Components {
-    /// Starts what a node does by itself.
     pub(super) fn spawn_background_tasks(&self, options: &NodeOptions) {
         let stop = || self.background.stop.clone();
         let tracker = &self.background.tracker;

@@ -1,4 +1,4 @@
-//! The parts of a node, and how they are wired.
+//! Constructs the node's components and wires them together.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -37,7 +37,7 @@ use crate::tasks::webhooks::outbox::Outbox;
 use crate::telemetry::applies::ApplyTimings;
 use crate::telemetry::metrics::Metrics;
 
-/// What of the store is not Raft's own.
+/// The parts of the store that are not handed to Raft.
 pub(super) struct StoreHandles {
     pub(super) reader: StateReader,
     pub(super) identity: IdentityFile,
@@ -47,7 +47,7 @@ pub(super) struct StoreHandles {
     pub(super) was_used: bool,
 }
 
-/// The parts of a node on their way to being one.
+/// The node's components during startup, before they become a `Node`.
 pub(super) struct Components {
     pub(super) volume: StoreHandles,
     pub(super) raft: Raft,
@@ -64,7 +64,7 @@ pub(super) struct Components {
 }
 
 impl Components {
-    /// Wires them, and starts the tasks without which they do not work.
+    /// Wires the components together, and spawns the tasks that they depend on.
     pub(super) fn new(
         options: &NodeOptions,
         volume: StoreHandles,

@@ -1,4 +1,4 @@
-//! What a node serves on each of its ports.
+//! Attaches a router and TLS configuration to each of the node's ports.
 
 use std::sync::Arc;
 
@@ -21,7 +21,8 @@ use crate::raft::wire::{CheckHeaders, LocalPeer, MAX_FRAME_BYTES};
 use crate::shares::Shares;
 
 impl Components {
-    /// Starts every port. Peers are served until Raft has stopped, everybody else until the node begins to stop.
+    /// Starts serving on every port. The public and internal ports close when shutdown begins; the peer and metrics
+    /// ports stay open until Raft has stopped.
     pub(super) fn serve(
         &self,
         sockets: Sockets,
@@ -60,7 +61,7 @@ impl Components {
         if let Some(public_tls) = public_tls {
             tracker.spawn(public_tls.follow(self.app.metrics.clone(), stop.clone()));
         }
-        // Without certificates nobody can prove to be the courier, so that port stays closed.
+        // Without TLS the operator cannot be authenticated, so the internal port stays closed.
         let Some(tls) = tls else {
             return Ok(());
         };

@@ -1,4 +1,4 @@
-//! What a node is started with.
+//! The options that a node is started with.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -19,76 +19,74 @@ use crate::tasks::watch::WatchLimits;
 /// Where the API keys come from.
 #[derive(Clone, Debug)]
 pub enum ApiKeySource {
-    /// A mounted Secret.
+    /// A directory, usually a mounted Secret.
     Folder(PathBuf),
-    /// Exactly these: name and text.
+    /// A fixed list of `(name, text)` pairs.
     Fixed(Vec<(String, String)>),
 }
 
-/// Options of a node.
+/// The configuration of a node, built by `run` and `dev` from their arguments.
 #[derive(Clone, Debug)]
 pub struct NodeOptions {
-    /// Folder of its volume.
     pub data_dir: PathBuf,
-    /// Port for clients.
+    /// Listen address of the public API.
     pub http_address: SocketAddr,
-    /// Port for the operator; none where nobody may be courier.
+    /// Listen address of the operator's API; `None` disables it.
     pub internal_address: Option<SocketAddr>,
-    /// Port for peers.
+    /// Listen address for Raft peers.
     pub peer_address: SocketAddr,
-    /// Port for Prometheus.
+    /// Listen address for Prometheus metrics.
     pub metrics_address: SocketAddr,
-    /// Where peers reach it, `host:port`; none for the bound peer address.
+    /// The `host:port` at which peers reach this node. Defaults to the bound peer address.
     pub advertised: Option<String>,
-    /// Its certificate towards peers and operator; none only for a single node on its own loopback.
+    /// The certificate for peers and the operator. `None` only for a single node on loopback.
     pub tls: Option<TlsDirectory>,
-    /// Folder with the certificate of the public port; none: plain HTTP.
+    /// Directory with the public port's certificate; `None` for plain HTTP.
     pub http_tls_dir: Option<PathBuf>,
-    /// API keys.
     pub api_keys: ApiKeySource,
-    /// Folder that names the issuer of service accounts, and may be absent; none: only the cluster's identity does.
+    /// Directory with the `ServiceAccount` token issuer; it need not exist. With `None`, only the identity settings can
+    /// name one.
     pub service_account_issuer_dir: Option<PathBuf>,
-    /// Whether that issuer is asked about keys that are not in the folder.
+    /// Whether signing keys missing from that directory are fetched from the issuer.
     pub service_account_key_discovery: KeyDiscovery,
     /// The proxy for issuer keys and webhooks.
     pub egress_proxy: Option<EgressProxy>,
-    /// File with the keys that seal secrets.
+    /// File with the encryption keys for secret values.
     pub sealing_keys: Option<PathBuf>,
-    /// Failed logins that an address may have at once before it is slowed.
+    /// The burst of failed logins allowed per address before it is throttled.
     pub login_failures: u32,
-    /// Proxies in front of the port for clients.
+    /// Reverse proxies in front of the public port.
     pub trusted_proxies: TrustedProxies,
-    /// Connections of the port for clients.
+    /// Connection limits of the public port.
     pub connection_limits: ConnectionLimits,
-    /// Streams and long polls.
+    /// Limits on streams and long polls.
     pub watch_limits: WatchLimits,
-    /// File with the one-use token.
+    /// File with the single-use bootstrap token.
     pub bootstrap_token_file: Option<PathBuf>,
-    /// The cluster it is made for.
+    /// The cluster that this node belongs to.
     pub cluster_id: ClusterId,
-    /// Bytes of log since the last snapshot that trigger the next.
+    /// Log growth in bytes that triggers the next snapshot.
     pub snapshot_log_bytes: u64,
-    /// Entries that stay in the log behind a snapshot.
+    /// Log entries retained after a snapshot, for lagging followers.
     pub keep_log_entries: u64,
-    /// How soon a silent leader is replaced; the same on every node.
+    /// Heartbeat interval and election timeout; must be the same on every node.
     pub pace: RaftTiming,
-    /// Bytes of the volume that stay free: writes are refused before they would be used.
+    /// Free space on the volume below which writes are rejected.
     pub disk_reserve_bytes: u64,
-    /// Time between two comparisons of the replicas.
+    /// Interval between replica consistency checks.
     pub compare_interval: Duration,
-    /// Time that every member must have run a new version of the program before the cluster uses what is new in it: so long
-    /// they can go back.
+    /// How long all members must run a new release before the cluster version is raised. Until then, they can be
+    /// downgraded.
     pub rollback_window: Duration,
-    /// Where backups go; none, and there are none.
+    /// `None` disables backups.
     pub backup_destination: Option<Destination>,
-    /// Time between two backups; zero, and they are taken on demand only.
+    /// Interval between backups; zero means on demand only.
     pub backup_interval: Duration,
-    /// How many backups are kept.
+    /// Number of backups to retain.
     pub backup_keep: usize,
-    /// How webhooks are sent.
     pub webhooks: crate::tasks::webhooks::Options,
     /// Bounds bodies and rendered views; `store` should come from it too.
     pub memory: MemoryBudget,
-    /// Sizes of the store.
+    /// Cache and buffer sizes of the store.
     pub store: confman_store::Options,
 }

@@ -1,4 +1,4 @@
-//! The ports of a node, bound before anything that could fail later is begun.
+//! Binds the node's ports early in startup, so that a failure happens before any task is running.
 
 use std::net::SocketAddr;
 
@@ -15,7 +15,7 @@ pub(super) struct Sockets {
     pub(super) metrics: TcpListener,
 }
 
-/// Binds every port; a port 0 becomes a free one.
+/// Binds every port. Port 0 picks a free one.
 pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), StartError> {
     let (http, http_address) = bind_one("http", options.http_address).await?;
     let internal = match options.internal_address {

@@ -1,4 +1,5 @@
-//! Starting a node: every step that can fail, in order.
+//! The startup sequence: open the store, bind the ports, build Raft, start serving, check the log with the peers, run
+//! Raft.
 
 use std::sync::Arc;
 
@@ -99,7 +100,7 @@ async fn open_store(options: &NodeOptions) -> Result<Store, StartError> {
     Ok(opening.await.map_err(|_| StartError::Stopping)??)
 }
 
-/// A volume keeps to the cluster it was first used for, by its identity and by its state.
+/// Rejects a volume whose identity file or state belongs to another cluster.
 fn check_cluster(expected: &ClusterId, store: &Store) -> Result<(), StartError> {
     let in_state = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
     let found = store.identity.get().cluster_id.into_iter().chain(in_state);
@@ -112,7 +113,7 @@ fn check_cluster(expected: &ClusterId, store: &Store) -> Result<(), StartError> 
     }
 }
 
-/// Raft without its tasks: nothing votes before the ports answer.
+/// Builds Raft without starting its tasks, so that it cannot vote before the ports are serving.
 async fn build_raft(
     options: &NodeOptions,
     local_node: &LocalPeer,

@@ -1,5 +1,7 @@
-//! Bootstrap, exactly once: the courier asks ordinal 0 with the one-use token; it begins only when every other member
-//! has answered that it is empty and was given the same token, and there is no time after which it begins without one.
+//! Initialises a cluster exactly once.
+//!
+//! The operator calls the first member with the single-use token. That node starts Raft only after every other member
+//! has confirmed that it is empty and has the same token. No timeout lets it proceed without them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -34,12 +36,12 @@ use super::propose::{ProposeError, Proposer, WriteOrigin, WriteResult};
 use super::service::bootstrap_client::BootstrapClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
 
-/// One question to one peer; it is asked again with the next call of the courier.
+/// Timeout of one `Hello` RPC. The operator's next request retries it.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-/// The first election of a new cluster, on a busy machine.
+/// Long enough for a new cluster's first election on a busy machine.
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Bootstraps this node's cluster, and answers peers that bootstrap theirs. Cheap to clone.
+/// Bootstraps the cluster on the first member, and answers `Hello` RPCs on every node. Cheap to clone.
 #[derive(Clone)]
 pub struct Bootstrap {
     inner: Arc<Inner>,
@@ -48,39 +50,34 @@ pub struct Bootstrap {
 struct Inner {
     options: BootstrapOptions,
     parts: BootstrapParts,
-    /// Two calls at once must not both ask and initialise.
+    /// Serialises concurrent bootstrap requests.
     init_lock: Mutex<()>,
 }
 
-/// What this node knows about its own bootstrap.
+/// This node's bootstrap settings.
 #[derive(Clone, Debug)]
 pub struct BootstrapOptions {
-    /// The cluster this node was made for.
+    /// The cluster that this node was started for.
     pub cluster_id: ClusterId,
-    /// Where its peers reach this node, `host:port`.
+    /// The `host:port` at which peers reach this node.
     pub advertised: String,
-    /// File with the one-use token; none (or no such file) once the cluster exists.
+    /// File with the single-use token. May be `None` or missing once the cluster exists.
     pub token_file: Option<PathBuf>,
 }
 
-/// The parts of the node that bootstrap needs.
+/// The node components that `Bootstrap` uses.
 pub struct BootstrapParts {
-    /// The Raft.
     pub raft: Raft,
-    /// Connections to peers.
     pub peers: Peers,
-    /// The write path.
     pub proposer: Proposer,
-    /// The state.
     pub state: StateReader,
-    /// Identity on the volume.
+    /// The volume's node and cluster IDs.
     pub identity: IdentityFile,
-    /// True if the volume had a log, a vote or members when the node was started.
+    /// Whether the volume had a log, a vote or a membership at startup.
     pub was_used: bool,
 }
 
 impl Bootstrap {
-    /// Bootstrap over the parts of a node.
     pub fn new(options: BootstrapOptions, parts: BootstrapParts) -> Self {
         Self {
             inner: Arc::new(Inner {
@@ -91,7 +88,8 @@ impl Bootstrap {
         }
     }
 
-    /// Writes the cluster id beside the node id as soon as the state has one, so that the volume never serves another.
+    /// Writes the cluster ID to the identity file once the state has one, so that the volume can never serve another
+    /// cluster.
     pub async fn persist_cluster_id(self, stop: CancellationToken) {
         let BootstrapParts { state, identity, .. } = &self.inner.parts;
         let mut applied = state.watch_applied();
@@ -112,12 +110,13 @@ impl Bootstrap {
         }
     }
 
-    /// Bootstraps the cluster, or answers what came of it when it exists.
+    /// Bootstraps the cluster. If it already exists, returns the same result as the first time.
     pub async fn initialise(&self, mut body: InitialiseRequest, origin: WriteOrigin) -> Result<WriteResult, Problem> {
         let _guard = self.inner.init_lock.lock().await;
         let existing = self.inner.parts.state.cluster();
         self.check_cluster(&body, existing.as_deref())?;
-        // The cluster's record ends bootstrap, not Raft's first entry: what this body says enters with the record.
+        // Bootstrap is complete once the cluster record exists, not when Raft has started: the record carries this
+        // request's settings.
         let mut initial_version = None;
         if existing.is_none() {
             self.check_token(&body.token).await?;
@@ -172,7 +171,7 @@ impl Bootstrap {
         Err(forbidden("the token is not the one this node was started with"))
     }
 
-    /// Digest of the token file, read each time: the operator may write it after the pod has started.
+    /// Hashes the token file. Read on every call, because the operator may write it after the pod has started.
     async fn token_digest(&self) -> Result<Option<[u8; 32]>, Problem> {
         let Some(path) = &self.inner.options.token_file else {
             return Ok(None);
@@ -204,7 +203,7 @@ impl Bootstrap {
         }
     }
 
-    /// An earlier call began Raft and wrote no record: only the same members can go on.
+    /// If an earlier attempt started Raft but wrote no cluster record, the retry must name the same members.
     fn check_membership(&self, members: &[String]) -> Result<(), Problem> {
         let metrics = self.inner.parts.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -218,7 +217,8 @@ impl Bootstrap {
         Err(Problem::new(ProblemType::Conflict, detail).field("members"))
     }
 
-    /// The ids of all members, this one's included, once every one of them agrees; and the cluster version that all support.
+    /// Checks that every other member is ready to bootstrap. Returns all members, including this one, and the highest
+    /// cluster version that they all support.
     async fn discover_members(
         &self,
         body: &InitialiseRequest,
@@ -259,7 +259,7 @@ impl Bootstrap {
         }
     }
 
-    /// Writes the cluster's record; the state machine answers a repeat of the same like the first.
+    /// Proposes the cluster record. The state machine treats an identical repeat like the first.
     async fn propose(
         &self,
         body: InitialiseRequest,
@@ -267,7 +267,7 @@ impl Bootstrap {
         origin: WriteOrigin,
     ) -> Result<WriteResult, Problem> {
         let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
-        // Without a leader by then, proposing says so.
+        // If there is still no leader after the timeout, the proposal reports it.
         let _ = leader
             .metrics(|metrics| metrics.current_leader.is_some(), "a first leader")
             .await;
@@ -305,7 +305,8 @@ impl Bootstrap {
         result.map_err(|error| internal(&error))
     }
 
-    /// Index up to which `id` is known to have had the log, by the last comparison or since this node led.
+    /// The highest committed index that member `id` is known to have stored, from the last consistency check or from
+    /// this node's time as leader.
     fn acked_index(&self, id: NodeId) -> u64 {
         let BootstrapParts { state, peers, .. } = &self.inner.parts;
         state.durable_index_of(id).max(peers.acked_index(id))
@@ -319,7 +320,8 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
         let unavailable = |problem: Problem| Status::unavailable(problem.detail);
         let own = self.token_digest().await.map_err(unavailable)?;
         let same_token = own.is_some_and(|own| bool::from(own.as_slice().ct_eq(&request.token_sha256)));
-        // Raft answers nothing before it runs, and nodes that start together ask each other before.
+        // Check `was_used` first: Raft does not respond until it runs, and nodes that start together query each other
+        // before that.
         let is_used = self.inner.parts.was_used || self.is_initialised().await.map_err(unavailable)?;
         let metrics = self.inner.parts.raft.metrics().borrow_watched().clone();
         let response = HelloResponse {
@@ -336,7 +338,8 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
     }
 }
 
-/// Who is at `address`, and whether it is empty and was given the token with this digest.
+/// Sends a `Hello` RPC, which returns the ID of the node at `address`, whether it is empty, and whether it has this
+/// token.
 pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
     let channel = peers.connector().channel(address).map_err(|error| error.to_string())?;
     let headers = CallHeaders::new(peers.local_node(), 0);
@@ -355,7 +358,7 @@ pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes
     }
 }
 
-/// The peer's answer, if it may become a member.
+/// Returns the peer's response if it may become a founding member.
 fn check_hello(
     address: &str,
     response: Result<HelloResponse, String>,
@@ -378,7 +381,7 @@ fn check_hello(
     }
 }
 
-/// The problem that a write without a verdict is answered with.
+/// Maps a failed proposal to an HTTP problem. Used by every write handler.
 pub fn propose_problem(error: &ProposeError) -> Problem {
     let kind = match error {
         ProposeError::NoLeader => ProblemType::NoLeader,

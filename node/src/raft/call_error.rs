@@ -1,4 +1,4 @@
-//! Why a call to a peer failed, and what openraft makes of it.
+//! Classifies failed RPCs to peers, and converts them to openraft's errors.
 
 pub use crate::compat::raft_call_error::*;
 use confman_store::{CodecError, TypeConfig};
@@ -6,13 +6,13 @@ use openraft::AnyError;
 use openraft::errors::{NetworkError, RPCError, StreamingError, Unreachable};
 use tonic::{Code, Status};
 
-/// Why a call to a peer failed.
+/// Why an RPC to a peer failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerCallError {
     /// There is no connection: nothing was sent.
     #[error("no connection: {0}")]
     NotConnected(String),
-    /// The peer is another node, of another cluster, speaks another protocol, or has no room: it has done nothing.
+    /// The peer rejected the call without acting: wrong node, cluster or protocol, or not enough disk space.
     #[error("refused: {0}")]
     Refused(String),
     /// Anything else; the peer may have acted.
@@ -21,7 +21,7 @@ pub enum PeerCallError {
 }
 
 impl PeerCallError {
-    /// What kind it is, for comparing.
+    /// A nonzero code for the variant, which fits in an atomic.
     pub const fn kind(&self) -> u8 {
         match self {
             Self::NotConnected(_) => 1,
@@ -49,7 +49,7 @@ impl From<CodecError> for PeerCallError {
     }
 }
 
-/// Only what will not be better at once makes openraft back off: no connection, or a peer that is somebody else.
+/// Makes openraft back off only if an immediate retry cannot help: no connection, or a peer that rejects the call.
 impl From<PeerCallError> for RPCError<TypeConfig> {
     fn from(error: PeerCallError) -> Self {
         match error {
@@ -72,7 +72,7 @@ impl From<PeerCallError> for StreamingError<TypeConfig> {
     }
 }
 
-/// The reason, if the request never left this node.
+/// Returns the connection error behind `status`, if the request never left this node.
 fn connect_error(status: &Status) -> Option<String> {
     let mut cause = std::error::Error::source(status);
     while let Some(error) = cause {

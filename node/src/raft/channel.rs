@@ -1,5 +1,5 @@
-//! Connections to peers: plain on the loopback of a single node, mutual TLS otherwise; four a peer, so that a snapshot
-//! or a flood of writes never delays a heartbeat.
+//! Opens gRPC connections to peers, with mutual TLS except for a single node on loopback. Each peer gets four, so that
+//! a snapshot or a flood of writes never delays a heartbeat.
 
 use std::io;
 use std::sync::Arc;
@@ -24,32 +24,32 @@ const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 const STREAM_WINDOW: u32 = 8 << 20;
 const CONNECTION_WINDOW: u32 = 16 << 20;
 
-/// Makes connections to peers.
+/// Creates lazily connected channels to peers.
 #[derive(Clone)]
 pub struct Connector {
     tls: Option<Reloadable<ClientConfig>>,
 }
 
-/// The connections to one peer; each is opened when first used, and again when it breaks.
+/// The connections to one peer. Each connects on first use, and reconnects when it breaks.
 #[derive(Clone)]
 pub struct PeerChannels {
-    /// Appends.
+    /// Log replication.
     pub append: Channel,
-    /// Heartbeats, votes, read indexes, handover.
+    /// Heartbeats, votes, read indexes and leadership transfers.
     pub control: Channel,
-    /// Snapshots.
+    /// Snapshot transfers.
     pub snapshot: Channel,
     /// Forwarded writes.
     pub forward: Channel,
 }
 
 impl Connector {
-    /// A connector; without TLS only for one node on its own loopback.
+    /// `tls` is `None` only for a single node on loopback.
     pub fn new(tls: Option<Reloadable<ClientConfig>>) -> Self {
         Self { tls }
     }
 
-    /// Connections to the peer at `address` (`host:port`).
+    /// Creates all channels to the peer at `address` (`host:port`).
     pub fn channels(&self, address: &str) -> Result<PeerChannels, tonic::transport::Error> {
         Ok(PeerChannels {
             append: self.channel(address)?,
@@ -59,7 +59,7 @@ impl Connector {
         })
     }
 
-    /// One connection to `address`.
+    /// Creates a single channel to `address`.
     pub fn channel(&self, address: &str) -> Result<Channel, tonic::transport::Error> {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
             .initial_stream_window_size(STREAM_WINDOW)
@@ -94,7 +94,7 @@ async fn connect(uri: Uri, tls: Option<Arc<ClientConfig>>) -> io::Result<PeerIo>
     Ok(TokioIo::new(Either::Right(stream)))
 }
 
-/// The host of a URI or of `host:port` as names of certificates have it.
+/// Strips the brackets from an IPv6 host, as certificates name it without them.
 pub fn without_brackets(host: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }

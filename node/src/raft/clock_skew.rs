@@ -1,6 +1,8 @@
-//! Whether the clock of this node can be believed. A leader's clock is the time of every change, and the time in the state never goes
-//! back: after one write by a clock that is a year ahead, every key that signs stamps would have ended. So a leader whose clock is
-//! ahead of those of the others, or has just leapt, writes nothing until it has been compared, and hands over if it is wrong.
+//! Guards against a leader whose clock runs ahead.
+//!
+//! The leader's clock timestamps every change, and the state's time never goes back: one write from a clock that is a
+//! year ahead would expire every stamp key. So a leader whose clock is ahead of the other voters, or has just jumped,
+//! writes nothing until it has been compared, and transfers leadership if it is wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,16 +21,16 @@ use crate::raft::{Raft, leader_transfer, leadership};
 #[doc(hidden)]
 pub use crate::time::now;
 
-/// How far ahead a clock may be. Clocks that anybody keeps differ by milliseconds.
+/// How far a clock may be ahead of the median. Synchronised clocks differ by milliseconds.
 const MAX_SKEW: Duration = Duration::from_mins(1);
-/// A clock that goes so much further than time does has been set.
+/// A wall clock that gains more than this on the monotonic clock is assumed to have been set.
 const MAX_JUMP: Duration = Duration::from_secs(10);
-/// Between two comparisons of a clock that is believed.
+/// Interval between comparisons while the clock is trusted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Least pause between two comparisons.
+/// Minimum delay between comparisons.
 const MIN_CHECK_DELAY: Duration = Duration::from_millis(200);
 
-/// The clock of this node, as far as it can be believed. Cheap to clone.
+/// This node's wall clock, usable only while it agrees with the other voters. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct CheckedClock {
     inner: Arc<Inner>,
@@ -36,13 +38,13 @@ pub struct CheckedClock {
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// When it was last found right, by itself and by the processor; none if it is wrong or was never compared.
+    /// Wall and monotonic time of the last successful comparison; `None` if the clock is wrong or was never compared.
     verified_at: Mutex<Option<(Timestamp, Instant)>>,
     recheck: Notify,
 }
 
 impl CheckedClock {
-    /// What it shows; none while it cannot be believed.
+    /// Returns the current time. If the clock cannot be trusted, requests a new comparison and returns `None`.
     pub fn trusted_now(&self) -> Option<Timestamp> {
         let (now, verified_at) = (now(), *self.inner.verified_at.lock());
         let is_trusted = verified_at.is_some_and(|(wall_time, at)| ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
@@ -52,17 +54,17 @@ impl CheckedClock {
         is_trusted.then_some(now)
     }
 
-    /// Compares it with those of the other voters again and again, until `stop`.
+    /// Periodically compares the clock with the other voters' clocks, until `stop` is cancelled.
     pub async fn compare(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
         loop {
             let others = reporter.other_voters().await;
-            // Before Raft runs, or who is no member yet, knows of no others. Where there are some and none answers, nothing is known that
-            // was not known before.
+            // A node also sees no voters before Raft runs or before it has joined. If there are voters but none
+            // responds, keep the previous result.
             let is_alone = others.is_empty() && leadership::is_member(&raft, *raft.node_id());
             if is_alone || others.iter().any(Option::is_some) {
                 let in_sync = self.check_skew(others.into_iter().flatten());
                 if let Err(in_sync) = in_sync {
-                    // Whoever leads next goes on; without a successor nothing is written here all the same.
+                    // Let a node with a correct clock lead. Without a successor, this node still writes nothing.
                     leader_transfer::transfer_leadership(&raft, |id| in_sync.contains(&id)).await;
                 }
             }
@@ -70,7 +72,7 @@ impl CheckedClock {
             let delay = async {
                 tokio::time::sleep(MIN_CHECK_DELAY).await;
                 if is_trusted {
-                    // Either way it is compared again.
+                    // Compare again after either a timeout or a notification.
                     let _ = tokio::time::timeout(CHECK_INTERVAL, self.inner.recheck.notified()).await;
                 }
             };
@@ -80,7 +82,8 @@ impl CheckedClock {
         }
     }
 
-    /// Compares it with those of `others`. If it is wrong: whose are right.
+    /// Compares the clock with the median of all reports. If it is too far ahead, returns the nodes whose clocks are
+    /// not.
     fn check_skew(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
         let now = now();
         let others: BTreeMap<_, _> = others
@@ -108,13 +111,13 @@ impl CheckedClock {
     }
 }
 
-/// How much later `one` is than `other`.
+/// Returns how much later `one` is than `other`, or zero.
 fn ahead(one: Timestamp, other: Timestamp) -> Duration {
     let millis = one.as_millis().saturating_sub(other.as_millis());
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }
 
-/// The clock in the middle; of two in the middle the earlier one, which can do no harm.
+/// Returns the median time. For an even count, takes the earlier of the two, which is the safe choice.
 fn median<'t>(own: Timestamp, others: impl Iterator<Item = &'t Timestamp>) -> Timestamp {
     let mut all: Vec<_> = others.copied().chain([own]).collect();
     all.sort_unstable();
@@ -129,7 +132,7 @@ mod tests {
         Timestamp::from_millis(now().as_millis() + seconds * 1000)
     }
 
-    /// Compares `clock` with others that are so many seconds off; which of them, from 1, are right if it is wrong.
+    /// Compares `clock` with peers offset by these seconds. If it is wrong, returns the correct peers, numbered from 1.
     fn check_against(clock: &CheckedClock, others: &[i64]) -> Option<Vec<NodeId>> {
         let reports = others.iter().zip(1..).map(|(seconds, node_id)| MemberReport {
             node_id,
@@ -164,7 +167,7 @@ mod tests {
     #[test]
     fn forward_jump_is_untrusted_until_next_comparison() {
         let clock = CheckedClock::default();
-        // As if it had shown an hour less a moment ago.
+        // Simulate a clock that showed an hour less a moment ago.
         *clock.inner.verified_at.lock() = Some((offset_now(-3600), Instant::now()));
         assert_eq!(clock.trusted_now(), None);
         assert_eq!(check_against(&clock, &[0]), None);

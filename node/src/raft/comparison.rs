@@ -1,6 +1,8 @@
-//! Comparison of the replicas: the leader asks every voter what the last comparison noted there, and writes what a majority
-//! says into the log. A replica that has noted something else stops, the leader too. Its state was damaged, or a rule was
-//! not the same everywhere; either way nobody may read from it.
+//! Detects divergence between replicas.
+//!
+//! The leader periodically collects the state hash that each voter recorded at the last checkpoint, and writes the
+//! majority's hash to the log. Any replica with a different hash stops, even the leader: its state is corrupt or a rule
+//! was not deterministic, so it must not serve reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,19 +20,19 @@ use super::wire::MemberReport;
 pub use crate::compat::raft_comparison::*;
 use crate::telemetry::metrics::Metrics;
 
-/// What a leader compares with.
+/// The components that the consistency check uses.
 pub struct ConsistencyChecker {
-    /// Knows how far the members were at the last comparison.
+    /// Holds each member's log position from the last check.
     pub state: StateReader,
-    /// Asks the members.
+    /// Collects the members' hashes.
     pub reporter: Reporter,
-    /// Writes the comparison.
+    /// Writes the result to the log.
     pub proposer: Proposer,
-    /// Counts what cannot be decided.
+    /// Counts divergence that no majority can resolve.
     pub metrics: Metrics,
 }
 
-/// Has the replicas compared while this node leads, until `stop`.
+/// Runs a consistency check every `interval` while this node leads, until `stop` is cancelled.
 pub async fn run(
     checker: ConsistencyChecker,
     interval: Duration,
@@ -45,7 +47,7 @@ pub async fn run(
     } = checker;
     let mut ticks = tokio::time::interval(interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    // True while something was written before the last comparison, which the next one confirms.
+    // Set while the last checkpoint covers writes that the next check still has to confirm.
     let mut is_unconfirmed = true;
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         if !*leading.borrow() {
@@ -62,7 +64,7 @@ pub async fn run(
             continue;
         }
         let agreed = majority_checkpoint(&own, &others);
-        // Another comparison would replace the hashes, and nobody could tell any more.
+        // Do not start another check: it would overwrite the hashes that show the divergence.
         if agreed.is_none() && has_diverged(&own, &others) {
             metrics.record_disputed_comparison();
             tracing::error!(
@@ -83,8 +85,8 @@ pub async fn run(
     }
 }
 
-/// How many voters have noted each index, version and hash. What several versions of the program wrote is left out: the same content may
-/// have another form.
+/// Counts the voters by checkpoint index, version and hash. Skips checkpoints written by a mix of releases, which may
+/// encode the same content differently.
 fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTreeMap<(u64, &'r str, &'r [u8]), usize> {
     let reports = std::iter::once(own).chain(others.iter().flatten());
     let mut counts = BTreeMap::new();
@@ -99,7 +101,7 @@ fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTree
     counts
 }
 
-/// True if most voters have come to the last comparison: before that it is too early to judge it.
+/// Returns `true` once a majority of voters has applied the last checkpoint, so that it can be evaluated.
 fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let voters = others.len() + 1;
     let reached = others
@@ -109,7 +111,7 @@ fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     reached.count() + 1 > voters / 2
 }
 
-/// True if two voters have come to different states by the same entries.
+/// Returns `true` if two voters have different hashes for the same index and version.
 fn has_diverged(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let mut seen = BTreeSet::new();
     tally(own, others)
@@ -117,7 +119,7 @@ fn has_diverged(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
         .any(|(index, version, _)| !seen.insert((index, version)))
 }
 
-/// What a majority of the voters has noted; none if there is no such majority.
+/// Returns the checkpoint that a majority of voters recorded, if any.
 fn majority_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
     let voters = others.len() + 1;
     let ((index, version, hash), _) = tally(own, others)

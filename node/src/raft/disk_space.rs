@@ -1,5 +1,5 @@
-//! Room on the volume. Writes are refused before it is full, so that reads, elections and snapshots still have some; the
-//! node goes on by itself when there is room again.
+//! Monitors free space on the data volume. Writes are rejected before it fills up, which leaves space for reads,
+//! elections and snapshots, and resume automatically once space is freed.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,12 +14,12 @@ use tokio_util::sync::CancellationToken;
 pub use crate::compat::raft_disk_space::*;
 use crate::raft::wire::MemberReport;
 
-/// How often the volume is looked at: at full speed a log grows by much less than the reserve in this time.
+/// Even at full write speed, the log grows by much less than the reserve in this time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// A small volume keeps at most this part of itself back.
+/// The reserve is capped at the volume's size divided by this.
 const RESERVE_DIVISOR: u64 = 8;
 
-/// Whether there is room on the volume of this node. Cheap to clone.
+/// Tracks whether this node and a quorum of voters have enough free disk space. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct DiskSpace {
     inner: Arc<Inner>,
@@ -33,15 +33,15 @@ struct Inner {
     free: AtomicU64,
     total: AtomicU64,
     is_low: AtomicBool,
-    /// Of the volumes of the others, while this node leads: no majority of the voters has room.
+    /// Set on the leader while no majority of voters has enough space.
     quorum_is_low: AtomicBool,
 }
 
 impl DiskSpace {
-    /// On the volume with `folder`, of which `reserve` bytes, or an eighth of a small one, stay free.
+    /// Measures the volume that contains `dir`. Keeps `reserve` bytes free, or an eighth of a small volume.
     ///
     /// # Errors
-    /// If the file system cannot be asked.
+    /// Fails if the file system cannot be queried.
     pub fn new(dir: &Path, reserve: u64) -> io::Result<Self> {
         let disk_space = Self {
             inner: Arc::new(Inner {
@@ -57,27 +57,26 @@ impl DiskSpace {
         Ok(disk_space)
     }
 
-    /// True while this node writes nothing for others, if it leads.
+    /// Returns `true` while the leader must reject writes, because its own volume or too many others are almost full.
     pub fn is_low(&self) -> bool {
         self.is_low_locally() || self.inner.quorum_is_low.load(Ordering::Relaxed)
     }
 
-    /// True while it is the volume of this node that lacks room.
+    /// Returns `true` while this node's own volume is almost full.
     pub fn is_low_locally(&self) -> bool {
         self.inner.is_low.load(Ordering::Relaxed)
     }
 
-    /// Bytes that were free to the node when it last looked.
+    /// Free bytes at the last measurement.
     pub fn free_bytes(&self) -> u64 {
         self.inner.free.load(Ordering::Relaxed)
     }
 
-    /// Bytes of the volume.
     pub fn total_bytes(&self) -> u64 {
         self.inner.total.load(Ordering::Relaxed)
     }
 
-    /// Notes the free space of the other voters: a node whose volume is full stops, and a majority must not.
+    /// Records the other voters' free space. A node stops when its volume is full, which must not happen to a majority.
     pub(crate) fn record_voters(&self, others: &[Option<MemberReport>]) {
         let was_low = self.inner.quorum_is_low.load(Ordering::Relaxed);
         let is_short = |report: &MemberReport| {
@@ -97,7 +96,7 @@ impl DiskSpace {
         successors(others, self.inner.reserve)
     }
 
-    /// Looks again and again, until `stop`.
+    /// Measures the volume periodically, until `stop` is cancelled.
     pub async fn watch(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -134,7 +133,7 @@ impl DiskSpace {
         Ok(())
     }
 
-    /// What a recovery has set aside is a last resort, and worth less than a node that works.
+    /// Deletes the data that a recovery set aside. It is only a last resort, and keeping the node working matters more.
     fn reclaim_space(&self) {
         match confman_store::remove_set_aside(&self.inner.dir) {
             Ok(true) => tracing::warn!("removing pre-recovery data to free space"),
@@ -148,7 +147,8 @@ fn effective_reserve(volume_bytes: u64, configured: u64) -> u64 {
     configured.min(volume_bytes / RESERVE_DIVISOR)
 }
 
-/// Each must have the margin at which writes resume, so none would hand the leadership straight back.
+/// Returns the voters with space, if they form a majority. Each must have enough for writes to resume, so that none
+/// would transfer leadership straight back.
 fn successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<NodeId> {
     let has_space = |report: &&MemberReport| {
         let reserve = effective_reserve(report.total_bytes, configured_reserve);
@@ -160,13 +160,13 @@ fn successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<N
     if ids.len() > voters / 2 { ids } else { Vec::new() }
 }
 
-/// True if of `voters` no majority is left once the `short` ones have stopped: those that are `silent` may have stopped already. While none
-/// is short, silence says nothing about volumes.
+/// Returns `true` if no majority would remain once the `low` voters have stopped. Unreachable voters may have stopped
+/// already, but count only if some voter is low.
 fn is_quorum_at_risk(low: usize, unreachable: usize, voters: usize) -> bool {
     low > 0 && voters - low - unreachable <= voters / 2
 }
 
-/// A little more than the reserve must be free before writes go on, so that they do not stop again at once.
+/// Applies hysteresis: writes resume only a little above the reserve, so that they do not stop again at once.
 fn is_below_reserve(was_low: bool, free: u64, reserve: u64) -> bool {
     free < if was_low { reserve + reserve / 8 } else { reserve }
 }

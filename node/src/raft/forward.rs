@@ -1,4 +1,5 @@
-//! Writes on their way from a follower to the leader: one stream a leader, many writes a frame, answers as they come.
+//! Forwards writes from a follower to the leader over one gRPC stream per leader, batching many writes into each frame.
+//! `leader_stream` is the follower's side, and `serve` the leader's.
 
 mod leader_stream;
 pub(crate) mod request;
@@ -20,7 +21,7 @@ use tokio_util::task::TaskTracker;
 use self::request::ForwardedWrite;
 use super::peers::Peers;
 
-/// The documented limits of a write.
+/// The write timeouts, from the API's documented limits.
 pub(crate) fn timeouts() -> Timeouts {
     Timeouts {
         leader_wait: limits::LEADER_WAIT.duration(),
@@ -28,18 +29,18 @@ pub(crate) fn timeouts() -> Timeouts {
     }
 }
 
-/// One write that waits to be sent.
+/// A write that is queued for forwarding.
 struct QueuedWrite {
     write: ForwardedWrite,
     responder: oneshot::Sender<WriteAttempt>,
-    /// Set by whoever comes first: the stream that sends it, or the writer that takes it back.
+    /// Set by the stream when it sends the write, or by the caller when it cancels it, whichever comes first.
     is_claimed: Arc<AtomicBool>,
 }
 
-/// The stream to each leader there was, by its id and address.
+/// The queue of each current or former leader's stream, by node ID and address.
 type LeaderQueues = HashMap<(NodeId, String), mpsc::Sender<QueuedWrite>>;
 
-/// Sends writes to whoever leads. Cheap to clone.
+/// Sends writes to the current leader. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
     peers: Peers,
@@ -49,7 +50,7 @@ pub struct Forwarder {
 }
 
 impl Forwarder {
-    /// No stream yet; each is opened with the first write for its leader and runs until `stop`.
+    /// Streams are opened on the first write to each leader, and run until `stop` is cancelled.
     pub fn new(peers: Peers, tasks: TaskTracker, stop: CancellationToken) -> Self {
         Self {
             peers,
@@ -59,7 +60,8 @@ impl Forwarder {
         }
     }
 
-    /// Asks the leader `id` to write. One that has lost its power closes no connection, so the wait ends too once it `is_replaced`.
+    /// Sends `write` to leader `id` and waits for the result. A leader that loses power closes no connection, so the
+    /// wait also ends once `is_replaced` reports a new leader.
     pub(crate) async fn send(
         &self,
         id: NodeId,

@@ -1,12 +1,12 @@
-//! How old local reads may be: time since the last accepted leader message whose commit index is applied here, on the
-//! monotonic clock.
+//! Measures how stale a follower's state may be: the monotonic time since the last accepted leader message whose commit
+//! index has been applied here.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// Shared between the peer server, which hears the leader, and the readers.
+/// Updated by the peer server as leader messages arrive, and queried by reads.
 #[derive(Clone, Debug, Default)]
 pub struct Freshness {
     state: Arc<Mutex<State>>,
@@ -14,11 +14,11 @@ pub struct Freshness {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The highest commit index of any leader's message, accepted or not.
+    /// The highest commit index in any leader's message, accepted or not.
     max_commit: u64,
-    /// Everything committed at this time is applied.
+    /// Everything that was committed at this instant has been applied.
     fresh_at: Option<Instant>,
-    /// The oldest accepted message whose commit index was not applied yet: (commit index, heard at).
+    /// The commit index and arrival time of the oldest accepted message that is not applied yet.
     pending: Option<(u64, Instant)>,
 }
 
@@ -34,18 +34,18 @@ impl State {
 }
 
 impl Freshness {
-    /// A leader's message said that `commit` is committed, which is true whether or not the message is accepted.
+    /// Records the commit index of a leader's message, which is valid even if the message is rejected.
     pub fn record_commit(&self, commit: u64) {
         let mut state = self.state.lock();
         state.max_commit = state.max_commit.max(commit);
     }
 
-    /// Index up to which the log is committed, as far as leaders have told; 0 if none has.
+    /// The highest commit index reported by any leader, or 0.
     pub fn committed(&self) -> u64 {
         self.state.lock().max_commit
     }
 
-    /// An accepted message of the leader, heard at `heard_at`, said that `commit` is committed; `applied` is applied.
+    /// Records that an accepted leader message carried the index `commit`, while this node had applied up to `applied`.
     pub fn record_accepted(&self, commit: u64, received_at: Instant, applied: u64) {
         let mut state = self.state.lock();
         state.advance(applied);
@@ -56,7 +56,7 @@ impl Freshness {
         }
     }
 
-    /// Age of a read of the state with `applied` applied; none if no leader was heard since the start.
+    /// Returns the age of the state at index `applied`, or `None` if it has not been current since startup.
     pub fn age(&self, applied: u64) -> Option<Duration> {
         let mut state = self.state.lock();
         state.advance(applied);

@@ -1,5 +1,5 @@
-//! Before a planned stop the leader gives its leadership to the voter that is closest to it, so that writers wait for a
-//! message instead of for an election.
+//! Transfers leadership to the most up-to-date voter, so that writers wait for one message instead of an election. Used
+//! before a planned shutdown, and when the leader's disk, clock or snapshot is faulty.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,28 +17,28 @@ use super::disk_space::DiskSpace;
 use super::report::Reporter;
 pub use crate::compat::raft_leader_transfer::*;
 
-/// Once asked for, a handover cannot be taken back; after this long the node stops without it.
+/// A requested transfer cannot be cancelled; after this long, the node stops waiting for it.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
-/// Without another leader after this long the successor is asked again.
+/// The request is repeated if no other leader has appeared by then.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
-/// A voter that was not heard for this long is no candidate.
+/// A voter that has been silent for this long is not a candidate. Also the polling interval of the disk checks.
 const LIVENESS_WINDOW: Duration = Duration::from_secs(1);
-/// A voter that lacks more entries would keep writers waiting.
+/// A voter that is further behind would keep writers waiting.
 const MAX_LAG_ENTRIES: u64 = 10_000;
 
-/// Least pause between two handovers for an unreadable snapshot or a full volume.
+/// Minimum time between transfers caused by an unreadable snapshot or a full volume.
 const TRANSFER_COOLDOWN: Duration = Duration::from_secs(10);
 
-/// Log entries that may wait for the disk, in bytes.
+/// Limit on log entries waiting to be written to disk.
 const MAX_QUEUED_BYTES: u64 = 128 << 20;
 
-/// Hands the leadership over to one who `may` lead, if this node leads. Returns when another node leads, and which; none if there is
-/// none to hand it to, or it was not taken in time.
+/// Transfers leadership to the best eligible voter, and returns the new leader. Returns `None` if this node does not
+/// lead, there is no candidate, or the transfer times out.
 pub async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     transfer_leadership_to(raft, best_voter(raft, is_eligible)?).await
 }
 
-/// Hands the leadership of this node over to the voter `successor`.
+/// Transfers leadership to `successor`, and returns the node that actually became leader.
 pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
     tracing::info!(successor, "transferring leadership");
     let deadline = Instant::now() + TRANSFER_TIMEOUT;
@@ -51,14 +51,15 @@ pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<No
             tracing::info!(leader, "leadership was transferred");
             return Some(leader);
         }
-        // The successor asks for votes once. If its question overtook ours, the others still held to their leader.
+        // The successor campaigns only once. If its vote request overtook our transfer message, the others rejected it,
+        // so retry.
         let still_leads = raft.metrics().borrow_watched().state.is_leader();
         if Instant::now() >= deadline {
             tracing::warn!("leadership transfer timed out");
             return None;
         }
         if !still_leads {
-            // An election is going on, and nobody but the others can end it.
+            // An election is in progress, and this node can only wait for it.
             let remaining = deadline.saturating_duration_since(Instant::now());
             let leader = wait_for_other_leader(raft, remaining).await;
             return leader.inspect(|leader| tracing::info!(leader, "leadership was transferred"));
@@ -66,14 +67,14 @@ pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<No
     }
 }
 
-/// True if so much waits for the disk of this node that it must take no more: where the disk of the leader hangs, those of the others go on
-/// committing, and it would gather in memory what it cannot write.
+/// Returns `true` if the disk queue is too long to accept more writes. Followers keep committing while the leader's
+/// disk hangs, so the unwritten entries would pile up in its memory.
 pub fn is_disk_behind(stats: &StoreStats) -> bool {
     stats.queued_bytes() > MAX_QUEUED_BYTES
 }
 
-/// Hands the leadership over when so much waits for the disk of this node that it refuses writes, and goes on to, until `stop`. Heartbeats
-/// need no disk: it would lead for as long as the disk hangs.
+/// Transfers leadership whenever the disk queue stays over its limit, until `stop` is cancelled. Heartbeats need no
+/// disk, so this node would otherwise keep leading while it rejects writes.
 pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationToken) {
     let mut was_behind = false;
     while stop
@@ -90,8 +91,8 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
     }
 }
 
-/// Hands the leadership over while the volume of this node is almost full and a majority has space, until `stop`. Without such a majority
-/// no leader would accept writes, so this one stays.
+/// Transfers leadership while this node's volume is almost full and a majority has space, until `stop` is cancelled.
+/// Without such a majority no leader would accept writes, so this one stays.
 pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter: Reporter, stop: CancellationToken) {
     while stop
         .run_until_cancelled(tokio::time::sleep(LIVENESS_WINDOW))
@@ -110,8 +111,8 @@ pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter
     }
 }
 
-/// Hands the leadership over whenever the snapshot of this node is `unreadable`, until `stop`: nobody could join under it. It does not stop,
-/// for the member that waits for the snapshot is missing already, and the others need this vote.
+/// Transfers leadership whenever this node's snapshot is `unreadable`, since no member could join under it. The node
+/// keeps running: the member that needs the snapshot is already missing, so the others need this vote.
 pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
     while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
         transfer_leadership(&raft, |_| true).await;
@@ -119,7 +120,7 @@ pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, st
     }
 }
 
-/// The leader, once it is another node than this one; none after `patience`.
+/// Waits up to `timeout` for another node to become leader.
 async fn wait_for_other_leader(raft: &Raft, timeout: Duration) -> Option<NodeId> {
     let own = *raft.node_id();
     let wait = raft.wait(Some(timeout));
@@ -130,7 +131,7 @@ async fn wait_for_other_leader(raft: &Raft, timeout: Duration) -> Option<NodeId>
     led_by_another.await.ok()?.current_leader
 }
 
-/// True if the voter `id` was heard lately and lacks few entries.
+/// Returns `true` if voter `id` responded recently and is nearly up to date.
 pub fn can_lead(raft: &Raft, id: NodeId) -> bool {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
@@ -143,8 +144,8 @@ fn responded_recently(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> bool {
     time_since_last_response(metrics, id).is_some_and(|ago| ago < LIVENESS_WINDOW)
 }
 
-/// The voter with the highest matched index among those that `may` lead and were heard lately; none if this node does not lead or is
-/// alone.
+/// Returns the eligible, recently responsive voter with the highest matched index. Returns `None` if there is none, or
+/// if this node does not lead.
 pub fn best_voter(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     best_voter_in(&raft.metrics().borrow_watched(), is_eligible)
 }
@@ -153,7 +154,7 @@ fn best_voter_in(metrics: &RaftMetrics<TypeConfig>, is_eligible: impl Fn(NodeId)
     if !metrics.state.is_leader() {
         return None;
     }
-    // Who waits for a snapshot cannot win, and a leader that has offered its place leads no more.
+    // A voter that needs a snapshot cannot win, and a leader stops leading once it has offered a transfer.
     let purged = metrics.purged.map(|purged| purged.index);
     metrics
         .membership_config

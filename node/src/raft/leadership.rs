@@ -1,4 +1,4 @@
-//! Who leads, and whether this node does, as one bit for those who work on the leader only.
+//! Looks up the current leader, and publishes whether this node leads to the leader-only background tasks.
 
 use confman_store::Member;
 use confman_store::types::NodeId;
@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 
-/// The leader that this node knows of, itself too; none while it knows of none.
+/// Returns the leader known to this node, which may be itself.
 pub fn leader(raft: &Raft) -> Option<(NodeId, Member)> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
@@ -16,14 +16,14 @@ pub fn leader(raft: &Raft) -> Option<(NodeId, Member)> {
     Some((id, metrics.membership_config.get_node(&id)?.clone()))
 }
 
-/// True if the node `id` is a member, as far as this one knows.
+/// Returns `true` if `id` is in this node's view of the membership.
 pub fn is_member(raft: &Raft, id: NodeId) -> bool {
     let metrics = raft.server_metrics();
     metrics.borrow_watched().membership_config.get_node(&id).is_some()
 }
 
-/// Follows in `leads` whether this node leads, until `stop`. A leader that is cut off from the others learns of its end
-/// late: what is done on the word of this must be harmless when done twice.
+/// Publishes on `leading` whether this node leads, until `stop` is cancelled. A partitioned leader learns late that it
+/// was replaced, so work gated on this must be safe to do twice.
 pub async fn follow(raft: Raft, leading: watch::Sender<bool>, stop: CancellationToken) {
     let mut metrics = raft.server_metrics();
     loop {

@@ -1,6 +1,7 @@
-//! What the others remember of this node. A volume that was restored from an old copy is whole and has forgotten what the
-//! node has acknowledged since; only others can tell. A member that forgot may not vote: it could elect a leader without
-//! entries that are committed.
+//! Checks at startup that this node has not lost log entries that it acknowledged.
+//!
+//! A volume restored from an old copy looks intact, so only the other members can detect the loss. Such a node must not
+//! vote, because it could elect a leader that lacks committed entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -22,12 +23,12 @@ use super::peers::Peers;
 use super::wire::HelloResponse;
 pub use crate::compat::raft_log_integrity::*;
 
-/// Longest time that a node waits for a majority before it takes part without a vote.
+/// How long a node waits for a majority before it starts without voting.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
-/// Between two rounds of questions.
+/// Delay between rounds of queries.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// This node has forgotten entries that it had acknowledged.
+/// This node has lost log entries that it had acknowledged.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "the member at {member} knows that this node had the log up to index {known}, but its log ends at {own}: the volume was \
@@ -40,38 +41,38 @@ pub struct LogLossError {
     own: u64,
 }
 
-/// Whether this node votes: not before it knows that it has forgotten nothing. Cheap to clone.
+/// Keeps this node from voting until its log is confirmed intact. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct VoteGate(Arc<AtomicBool>);
 
 impl VoteGate {
-    /// From now on.
+    /// Allows this node to vote from now on.
     pub fn open(&self) {
         self.0.store(true, Ordering::Release);
     }
 
-    /// True if it does.
+    /// Returns `true` if this node may vote.
     pub fn is_open(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 }
 
-/// What is on the volume of this node before it takes part.
+/// The Raft state found on this node's volume at startup.
 #[derive(Clone, Debug, Default)]
 pub struct PersistedRaftState {
-    /// Index of the last entry of its log; 0 if there is none.
+    /// Index of the last log entry, or 0.
     last_index: u64,
-    /// Term that it has voted in.
+    /// Term of the last vote.
     term: u64,
-    /// The newest that it knows of.
+    /// The newest membership in the log or the state.
     membership: Membership,
 }
 
 impl PersistedRaftState {
-    /// Reads it.
+    /// Reads the state from the store.
     ///
     /// # Errors
-    /// If the storage cannot be read.
+    /// Fails if the storage cannot be read.
     pub async fn read(log: &mut LogStore, state_machine: &mut StateMachine) -> io::Result<Self> {
         let last = log.get_log_state().await?.last_log_id;
         let vote = log.read_vote().await?;
@@ -89,26 +90,26 @@ impl PersistedRaftState {
         })
     }
 
-    /// True if the node was a member, or has voted, before.
+    /// Returns `true` if this node has ever been a member or voted.
     pub fn was_used(&self) -> bool {
         self.last_index > 0 || self.term > 0 || self.member_count() > 0
     }
 
-    /// Asks the other members, before this node takes part, whether one knows more of this node than the node itself. The leader knows
-    /// it from its own term, a former leader from the time it led, everybody from the last comparison of the replicas. A leader of a
-    /// term that this node has left knows nothing.
+    /// Asks the other members whether they know of entries on this node that its log lacks. The leader knows from its
+    /// current term, a former leader from its time as leader, and every member from the last consistency check. The
+    /// progress of a leader from an older term is ignored.
     ///
-    /// Nodes of a cluster that starts as a whole are not all there at once, so it asks again until most voters have answered, this node
-    /// included, or five seconds are over. True if a majority has.
+    /// Nodes do not all start at once, so this retries for up to five seconds. Returns `true` if a majority of the
+    /// voters, including this node, has confirmed.
     ///
     /// # Errors
-    /// If one knows more.
+    /// Fails if a member knows of entries that this node has lost.
     pub async fn check(&self, peers: &Peers) -> Result<bool, LogLossError> {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {
             let responses = self.query_members(peers).await;
             let is_confirmed = self.is_confirmed(peers.local_node().node_id, &responses)?;
-            // The only voter gives its learners time to object: on a newer volume they may vote.
+            // A sole voter gives its learners time to object: on a newer volume, they may be voters.
             let has_response = !responses.is_empty() || self.member_count() <= 1;
             if is_confirmed && has_response || Instant::now() >= deadline {
                 return Ok(is_confirmed);
@@ -117,8 +118,8 @@ impl PersistedRaftState {
         }
     }
 
-    /// For a node that takes part before a majority has answered: a leader may send it what it lacks, but it neither votes nor asks for
-    /// votes until it knows that it has forgotten nothing. It stops if it has.
+    /// Keeps checking after [`Self::check`] found no majority. Meanwhile the node accepts entries from a leader, but
+    /// neither votes nor campaigns. Shuts Raft down if entries turn out to be lost.
     pub fn check_before_voting(
         mut self,
         raft: Raft,
@@ -131,9 +132,9 @@ impl PersistedRaftState {
         async move {
             loop {
                 let responses = self.query_members(&peers).await;
-                // After the answers: what they know of may have come from a leader meanwhile.
+                // Refresh after the responses, because they may refer to entries that a leader has just sent.
                 if self.refresh(&raft, &mut log).await.is_err() {
-                    // The log has ended the node.
+                    // The log failure has already stopped the node.
                     return;
                 }
                 match self.is_confirmed(peers.local_node().node_id, &responses) {
@@ -141,7 +142,7 @@ impl PersistedRaftState {
                     Ok(false) => tokio::time::sleep(RETRY_DELAY).await,
                     Err(forgotten) => {
                         tracing::error!(%forgotten, "this node cannot continue");
-                        // It has stopped already if this fails.
+                        // An error means that Raft has already stopped.
                         let _ = raft.shutdown().await;
                         return;
                     }
@@ -170,7 +171,8 @@ impl PersistedRaftState {
         self.membership.nodes().count()
     }
 
-    /// What is said at the address of each other member, where somebody answers. Learners too: one of them may lead by now.
+    /// Sends `Hello` to every other member and collects the responses. Includes learners, since one may be the leader
+    /// by now.
     async fn query_members(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
         let others = self
             .membership
@@ -187,15 +189,16 @@ impl PersistedRaftState {
             .collect()
     }
 
-    /// True if those who answered and this node, `own`, are a majority of the voters. Of two sets either will do: the others may have
-    /// ended the change, and need this vote.
+    /// Returns `true` if the responders and this node, `own`, are a majority of the voters. In a joint configuration
+    /// either set suffices: the others may have completed the change, and need this vote.
     fn is_confirmed(&self, own: NodeId, responses: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, LogLossError> {
         for (id, member) in self.membership.nodes() {
             responses
                 .get(id)
                 .map_or(Ok(()), |response| self.check_response(member, response))?;
         }
-        // A node that has taken a member's place speaks for it, or a member that missed the change could never vote. Not while it is empty.
+        // A non-empty node that has replaced a member counts for it; otherwise a member that missed the change could
+        // never vote.
         let vouches = |id: NodeId| {
             id == own
                 || responses
@@ -229,7 +232,7 @@ impl PersistedRaftState {
 mod tests {
     use super::*;
 
-    /// Whether node 1 of four members may vote once the members `answering` have answered.
+    /// Whether node 1 of four members may vote once the `responding` members have responded.
     fn may_vote(voters: &[&[NodeId]], responding: &[NodeId]) -> bool {
         let member = |id| Member {
             address: format!("node-{id}:7000"),

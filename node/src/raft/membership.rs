@@ -1,11 +1,12 @@
-//! Who is a member: what admins ask of the leader, and what the leader does by itself.
+//! Changes the cluster's membership on request; `reconcile` makes the changes that the leader starts itself.
 //!
-//! A member joins as a learner, and votes once it has caught up. Nobody joins with a log of their own: a node that was a
-//! member comes back with an empty volume and so under another id, and takes its own place in one change. A change whose
-//! new voters have no majority that answers is refused, since it would never end.
+//! A member joins as a learner, and is promoted once it has caught up. Only empty nodes may join: a former member
+//! returns with an empty volume, and so with a new ID, and replaces its old self in one change. A change is rejected if
+//! no majority of the new voters responds, since it could never complete.
 //!
-//! Who was removed stays in the state for ever and never joins again. So a vote that it gives, having forgotten earlier ones,
-//! counts in no set of voters but those before its end, and a majority of those needs another member that knows of the end.
+//! Removed IDs stay in the state forever and never rejoin. A vote from one, even if it has forgotten earlier votes,
+//! therefore counts only in voter sets from before its removal, and any majority of those includes another member that
+//! knows of the removal.
 
 pub(super) mod error;
 mod reconcile;
@@ -41,12 +42,12 @@ use super::peers::Peers;
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
 pub use crate::compat::raft_membership::*;
 
-/// How long one node waits for another that changes the membership.
+/// Timeout for a change that is forwarded to the leader.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 type MembershipSnapshot = plan::ObservedMembership<LogId>;
 
-/// Changes the membership. Cheap to clone.
+/// Adds and removes members, and transfers leadership. Cheap to clone.
 #[derive(Clone)]
 pub struct MembershipManager {
     inner: Arc<Inner>,
@@ -56,14 +57,13 @@ struct Inner {
     raft: Raft,
     peers: Peers,
     state: StateReader,
-    /// Two changes at once must not both look and change.
+    /// Serialises changes, so that each is planned against the membership that it modifies.
     change_lock: Mutex<()>,
-    /// Nodes that were found where a member is silent and that cannot take its place.
+    /// Nodes already logged as unable to replace the unresponsive member at their address.
     logged_blocked: parking_lot::Mutex<BTreeSet<NodeId>>,
 }
 
 impl MembershipManager {
-    /// Of the cluster that `raft` takes part in.
     pub fn new(raft: Raft, peers: Peers, state: StateReader) -> Self {
         Self {
             inner: Arc::new(Inner {
@@ -76,8 +76,8 @@ impl MembershipManager {
         }
     }
 
-    /// Does what `by` asks, on whichever node leads. May be asked again: a member that is there is answered as there, one
-    /// that is gone is not found.
+    /// Performs a change requested by `by`, on whichever node leads. Safe to retry: adding an existing member reports
+    /// its state, and removing a missing one returns `NotFound`.
     pub async fn change(&self, change: &MembershipAsk, by: &Principal) -> Result<MembershipOutcome, MembershipError> {
         let by = by.to_string();
         let began = Instant::now();
@@ -113,12 +113,12 @@ impl MembershipManager {
         response.map_err(|status| from_status(&status))?.read()
     }
 
-    /// Does what `by` asks if this node leads.
+    /// Performs a change requested by `by`, if this node leads.
     pub async fn change_as_leader(&self, ask: &MembershipAsk, by: &str) -> Result<MembershipOutcome, MembershipError> {
         let _guard = self.inner.change_lock.lock().await;
         let mut view = self.view().ok_or(MembershipError::NoLeader)?;
         if let MembershipAction::FinishJoint { voters } = view.next_action() {
-            // What an earlier leader has begun is decided; only then is it clear who is a member.
+            // First complete a joint change that an earlier leader began, so that the membership is unambiguous.
             self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await?;
             view = self.view().ok_or(MembershipError::NoLeader)?;
         }
@@ -130,7 +130,7 @@ impl MembershipManager {
         }
     }
 
-    /// True if this node is a member: the others do not change the cluster, whatever certificates they still have.
+    /// Returns `true` if `id` is a member. Other nodes may not change the cluster, even with a valid certificate.
     pub fn contains(&self, id: NodeId) -> bool {
         is_member(&self.inner.raft, id)
     }
@@ -172,7 +172,7 @@ impl MembershipManager {
             }
             RemovalPlan::Leader(voters) => {
                 self.check_quorum(&voters).await?;
-                // It goes by the hand of its successor, so that writers wait for a message and not for an election.
+                // Transfer leadership first and let the successor remove this node, which spares writers an election.
                 self.transfer_to_best_voter().await?;
                 return Err(MembershipError::NoLeader);
             }
@@ -191,7 +191,7 @@ impl MembershipManager {
         if !view.voters().contains(&to) {
             return Err(MembershipError::NotFound(to));
         }
-        // Once offered, the leadership cannot be taken back: nothing is written until somebody has it.
+        // A transfer cannot be cancelled, and writes stop until it completes, so check the target first.
         if !leader_transfer::can_lead(&self.inner.raft, to) {
             let detail = format!("node {to} does not answer, or lacks entries; the leadership stays");
             return Err(MembershipError::Refused(detail));
@@ -212,8 +212,8 @@ impl MembershipManager {
         new_leader.ok_or_else(transfer_incomplete)
     }
 
-    /// Refuses a change after which no majority of `voters` answers: it would never end. They are asked now, since what was
-    /// heard of a node that has just died says nothing.
+    /// Rejects a change that could never complete, because no majority of the new `voters` responds. Sends a fresh
+    /// heartbeat, since an earlier response may come from a node that has just died.
     async fn check_quorum(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
         let raft = &self.inner.raft;
         let sent_at = Instant::now();
@@ -231,7 +231,7 @@ impl MembershipManager {
         })
     }
 
-    /// The node at `address`, where `empty` says whether its volume lets it join.
+    /// Queries the node at `address`. In the result, `empty` says whether its volume allows it to join.
     async fn probe_node(&self, view: &MembershipSnapshot, address: &str) -> Result<HelloResponse, String> {
         let found = send_hello(&self.inner.peers, address, Bytes::new()).await?;
         let needed = self.inner.state.cluster_version();
@@ -251,13 +251,13 @@ impl MembershipManager {
         Ok(HelloResponse { empty, ..found })
     }
 
-    /// The membership; none if this node does not lead.
+    /// Returns the current membership, or `None` if this node does not lead.
     fn view(&self) -> Option<MembershipSnapshot> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         plan::observe(&metrics, |member| member.address.clone())
     }
 
-    /// Changes the membership, if it still is the one that was looked at.
+    /// Applies `change`, provided that the membership still matches `view`.
     async fn submit(
         &self,
         view: &MembershipSnapshot,
@@ -275,7 +275,7 @@ impl MembershipManager {
         }
     }
 
-    /// A change has two steps: whoever loses the leadership between them has changed something.
+    /// A change takes two steps. If leadership was lost between them, turns `NoLeader` into an unknown outcome.
     fn classify_interrupted(&self, view: &MembershipSnapshot, error: MembershipError) -> MembershipError {
         let current = *self
             .inner

@@ -1,4 +1,5 @@
-//! Client side of the peers' service: what openraft calls to reach another member.
+//! Implements openraft's network traits over gRPC: the client side of appends, votes, snapshots and leadership
+//! transfers.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -24,11 +25,10 @@ use super::peers::{MemberClients, PeerHealth, Peers};
 use super::wire::{Frame, SnapshotFilesThere};
 pub use crate::compat::raft_network::*;
 
-/// A stream that owes an answer for two of these is given up.
+/// An append stream is abandoned if a response is outstanding for two of these windows.
 const IDLE_WINDOW: Duration = Duration::from_secs(3);
 /// Opening a stream includes connecting and a TLS handshake.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
-/// Bytes of one snapshot frame.
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 
 type RpcError = RPCError<TypeConfig>;
@@ -55,9 +55,9 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
     }
 }
 
-/// One peer as openraft sees it.
+/// openraft's client for one peer.
 pub struct PeerNetwork {
-    /// None when the member's address is unusable.
+    /// `None` if the member's address is invalid.
     clients: Option<MemberClients>,
     unreadable_snapshot: Arc<Notify>,
 }
@@ -68,7 +68,8 @@ impl PeerNetwork {
         self.clients.as_mut().ok_or_else(unusable)
     }
 
-    /// One vote or pre-vote. Unreachable is an error: to grant for a peer that was never asked would elect an island.
+    /// Requests a vote or pre-vote. An unreachable peer is an error: counting it as granted would let a partitioned
+    /// minority elect a leader.
     async fn request_vote(
         &mut self,
         request: VoteRequest,
@@ -93,7 +94,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     type SnapshotData = SnapshotDir;
 
     async fn append_entries(&mut self, request: AppendRequest, option: RPCOption) -> Result<AppendResponse, RpcError> {
-        // Appends outside a stream are a stream of one.
+        // Send a single append as a stream of one.
         let single = futures::stream::once(std::future::ready(request));
         let mut responses = self.stream_append(single, option).await?;
         match responses.next().await {
@@ -154,13 +155,13 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, existing);
         let sending = client.snapshot(tokio_stream::wrappers::ReceiverStream::new(frames));
         let result = tokio::select! {
-            // A receiver whose disk hangs still answers keepalives.
+            // A receiver whose disk hangs still responds to keepalives, so a timeout is needed.
             result = tokio::time::timeout(option.hard_ttl(), sending) => {
                 result.map_err(|_| PeerCallError::Broken("the snapshot was not taken in time".to_owned()))?
             }
             closed = cancel => return Err(StreamingError::Closed(closed)),
         };
-        // A local read error shows itself to the receiver as a stream that ends early; ours is the better message.
+        // The receiver only sees a local read error as a truncated stream, so report the local error instead.
         if let Ok(Err(error)) = reading.await {
             tracing::error!(%error, "the snapshot of this node cannot be read");
             self.unreadable_snapshot.notify_waiters();
@@ -183,14 +184,14 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     }
 }
 
-/// What a stream of appends has sent, and what came of it. Each stream is of one term of one leader.
+/// Tracks the requests and responses of one append stream. A stream belongs to a single leader and term.
 struct AppendProgress {
     health: Arc<PeerHealth>,
-    /// Appends that are not answered yet.
+    /// Number of appends without a response yet.
     outstanding: AtomicUsize,
-    /// Index up to which the leader has said that the log is committed.
+    /// The highest commit index sent to the peer.
     committed: AtomicU64,
-    /// Index up to which the peer has the leader's log.
+    /// The index up to which the peer's log matches the leader's.
     matched: AtomicU64,
 }
 
@@ -232,7 +233,7 @@ impl AppendProgress {
     }
 }
 
-/// The answers in order, until the first error. While answers are owed and none comes, the stream is given up.
+/// Yields the responses in order, until the first error or rejection. Fails if outstanding appends get no response.
 fn response_stream<'s>(
     incoming: Streaming<Frame>,
     progress: Arc<AppendProgress>,
@@ -262,7 +263,7 @@ async fn next_frame(
         match tokio::time::timeout(IDLE_WINDOW, incoming.next()).await {
             Ok(next) => return next.map(|frame| frame.map_err(PeerCallError::from)),
             Err(_) if outstanding.load(Ordering::Relaxed) == 0 => silent_windows = 0,
-            // What is owed may have been sent at the end of the first window.
+            // The outstanding append may have been sent at the very end of the first window.
             Err(_) if silent_windows == 0 => silent_windows = 1,
             Err(_) => return Some(Err(PeerCallError::Broken("appends are not answered".to_owned()))),
         }
@@ -271,7 +272,8 @@ async fn next_frame(
 
 type SnapshotFrames = tokio::sync::mpsc::Receiver<Frame>;
 
-/// Vote, manifest, and chunks of the files that are not `there` yet as frames, read from disk on a blocking thread while they are sent.
+/// Streams a snapshot as frames: the vote, the manifest, then chunks of the files that are not in `existing`. The files
+/// are read on a blocking thread while they are sent.
 fn snapshot_frames(
     vote: Vote,
     files: SnapshotDir,
@@ -290,7 +292,7 @@ fn snapshot_frames(
         }
         for chunk in files.chunks(SNAPSHOT_CHUNK_BYTES, &existing) {
             let frame = Frame::new(wire::encode_snapshot_chunk(&chunk?));
-            // The receiver is gone when the peer has refused, or the sending was cancelled.
+            // The receiver is gone if the peer rejected the snapshot or the transfer was cancelled.
             if sender.blocking_send(frame).is_err() {
                 return Ok(());
             }

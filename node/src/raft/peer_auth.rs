@@ -1,6 +1,6 @@
-//! Whether a call comes from the member that it says it is from: the certificate of its connection must be for the host
-//! where the membership has that member. So a certificate is worth nothing under another member's id, and nothing at all
-//! once its member was removed.
+//! Authenticates peer RPCs against the membership: the connection's certificate must be for the host of the member that
+//! the call claims to come from. A certificate is therefore useless under another member's ID, and after its member has
+//! been removed.
 
 use std::time::Duration;
 
@@ -21,11 +21,11 @@ use crate::net::remote::PeerCertificates;
 use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
 
-/// Who has not heard of a leader for this long may have missed who is a member: longer than the longest election timeout, unless that was
-/// raised; then nobody stands for election any sooner.
+/// A node that has not heard from a leader for this long may have missed a membership change. This exceeds the longest
+/// default election timeout; if that is raised, elections start correspondingly later.
 const MAX_MEMBERSHIP_AGE: Duration = Duration::from_secs(3);
 
-/// Compares senders with the membership. Cheap to clone.
+/// A gRPC interceptor that checks each sender against the membership. Cheap to clone.
 #[derive(Clone)]
 pub struct PeerAuthInterceptor {
     raft: Raft,
@@ -35,7 +35,6 @@ pub struct PeerAuthInterceptor {
 }
 
 impl PeerAuthInterceptor {
-    /// Of the cluster that `raft` takes part in.
     pub fn new(raft: Raft, state: StateReader, freshness: Freshness, metrics: Metrics) -> Self {
         Self {
             raft,
@@ -45,7 +44,7 @@ impl PeerAuthInterceptor {
         }
     }
 
-    /// Why a call `from` this node is refused that shows `leaf`.
+    /// Returns the reason to reject a call that claims to be `from` a node and presents `leaf`, or `None` to accept it.
     fn rejection_reason(&self, from: NodeId, leaf: &CertificateDer<'_>) -> Option<String> {
         match self.host_of(from) {
             Some(host) if is_for_host(leaf, &host) => None,
@@ -55,13 +54,13 @@ impl PeerAuthInterceptor {
             None if self.state.was_removed(from) => Some(format!(
                 "node {from} is no member: it was removed from the cluster; empty its data directory, so that it can join as a new member"
             )),
-            // A node that is behind meets new members first as leaders or candidates: it must not refuse them.
+            // A lagging node first meets new members as leaders or candidates, and must not reject them.
             None if !self.has_current_membership(from) => None,
             None => Some(format!("node {from} is no member")),
         }
     }
 
-    /// Where the member `id` is, without its port.
+    /// Returns the host in the address of member `id`.
     fn host_of(&self, id: NodeId) -> Option<String> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -70,7 +69,8 @@ impl PeerAuthInterceptor {
         Some(without_brackets(host).to_owned())
     }
 
-    /// Whether this node follows, or is, a leader other than `from`, and so knows of every change that has counted.
+    /// Whether this node is, or recently heard from, a leader other than `from`, and so knows every committed
+    /// membership change.
     fn has_current_membership(&self, from: NodeId) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -87,9 +87,9 @@ impl PeerAuthInterceptor {
 }
 
 impl Interceptor for PeerAuthInterceptor {
-    /// Takes calls whose headers were checked.
+    /// Must run after the header check.
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
-        // Without TLS a node is alone on its loopback.
+        // TLS is only off for a single node on loopback.
         let certificates = request.extensions().get::<PeerCertificates>();
         let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
             return Ok(request);

@@ -1,4 +1,4 @@
-//! The connections of this node to its peers, kept as long as it runs, and whether each of them answers.
+//! Caches this node's connections to its peers for the life of the process, and tracks each peer's health.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use super::service::peer_client::PeerClient;
 use super::wire::{CallHeaders, LocalPeer, MAX_FRAME_BYTES};
 pub use crate::compat::raft_peers::*;
 
-/// A client for one connection to one peer.
+/// A gRPC client on one connection to one peer.
 pub type PeerRpcClient = PeerClient<InterceptedService<Channel, CallHeaders>>;
 
-/// Every connection of this node to its peers. Cheap to clone.
+/// The connection pool for all peers. Cheap to clone.
 #[derive(Clone)]
 pub struct Peers {
     local_node: LocalPeer,
@@ -29,30 +29,28 @@ pub struct Peers {
     unreadable_snapshot: Arc<Notify>,
 }
 
-/// What is kept for one member.
 #[derive(Clone)]
 struct PeerEntry {
     channels: PeerChannels,
     health: Arc<PeerHealth>,
 }
 
-/// The clients for one member, one a connection.
+/// The gRPC clients for one member, one per connection.
 #[derive(Clone)]
 pub struct MemberClients {
-    /// Appends.
+    /// Log replication.
     pub append: PeerRpcClient,
-    /// Heartbeats, votes, read indexes, handover.
+    /// Heartbeats, votes, read indexes and leadership transfers.
     pub control: PeerRpcClient,
-    /// Snapshots.
+    /// Snapshot transfers.
     pub snapshot: PeerRpcClient,
     /// Forwarded writes.
     pub forward: PeerRpcClient,
-    /// Whether it answers.
     pub health: Arc<PeerHealth>,
 }
 
 impl Peers {
-    /// No connection yet.
+    /// Creates an empty pool. Connections are opened on first use.
     pub fn new(local_node: LocalPeer, connector: Connector) -> Self {
         Self {
             local_node,
@@ -62,22 +60,21 @@ impl Peers {
         }
     }
 
-    /// Who this node is.
+    /// This node's cluster and node IDs, which it sends with every RPC.
     pub fn local_node(&self) -> &LocalPeer {
         &self.local_node
     }
 
-    /// How connections are made.
     pub fn connector(&self) -> &Connector {
         &self.connector
     }
 
-    /// Notified whenever a peer needs the snapshot of this node, and that cannot be read.
+    /// Notified whenever this node's snapshot cannot be read for a peer that needs it.
     pub fn unreadable_snapshot(&self) -> Arc<Notify> {
         Arc::clone(&self.unreadable_snapshot)
     }
 
-    /// Clients for `member`; none for an address that is no address.
+    /// Returns the clients for `member`, or `None` if its address is invalid.
     pub fn member(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
         let PeerEntry { channels, health } = self.entry(id, member)?;
         let headers = CallHeaders::new(&self.local_node, id);
@@ -95,7 +92,7 @@ impl Peers {
         })
     }
 
-    /// Index up to which `id` had the log when this node last led; 0 if it has not led since it was started.
+    /// The highest committed index that `id` acknowledged while this node led; 0 if it has not led since startup.
     pub fn acked_index(&self, id: NodeId) -> u64 {
         let entries = self.entries.lock();
         let matching = entries.iter().filter(|((peer, _), _)| *peer == id);
@@ -124,14 +121,14 @@ impl Peers {
     }
 }
 
-/// Whether a peer answers, logged when that changes, not for every heartbeat; and what it is known to have.
+/// Tracks whether a peer responds, and how much of the log it has. Logs only changes, not every heartbeat.
 #[derive(Debug)]
 pub struct PeerHealth {
     node_id: NodeId,
     address: String,
-    /// Kind of the last failure, 0 while it answers.
+    /// The `PeerCallError::kind` of the last failure; 0 while the peer responds.
     failing: AtomicU8,
-    /// Index of the last committed entry that it is known to have.
+    /// Index of the last committed entry that the peer is known to have.
     acked_index: AtomicU64,
 }
 
@@ -145,20 +142,19 @@ impl PeerHealth {
         }
     }
 
-    /// The peer has answered.
     pub fn record_success(&self) {
-        // It mostly did before: a load alone does not take the cache line from other threads.
+        // Usually already 0; a plain load avoids taking the cache line from other threads.
         if self.failing.load(Ordering::Relaxed) != 0 && self.failing.swap(0, Ordering::Relaxed) != 0 {
             tracing::info!(peer = self.node_id, address = self.address, "a peer answers again");
         }
     }
 
-    /// The peer has the log up to the committed entry `index`. What is not committed may be cut off again.
+    /// Records that the peer has the log up to the committed entry `index`. Uncommitted entries do not count, because
+    /// they may be truncated.
     pub fn record_acked(&self, index: u64) {
         self.acked_index.fetch_max(index, Ordering::Relaxed);
     }
 
-    /// The peer has not answered.
     pub fn record_failure(&self, error: &PeerCallError) {
         let kind = error.kind();
         if self.failing.swap(kind, Ordering::Relaxed) != kind {

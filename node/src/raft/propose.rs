@@ -1,5 +1,10 @@
-//! The one write path: the leader stamps the time, encodes once and appends; a follower forwards over the peer
-//! connection. Callers are authorised before, the rules decide after, and nobody is ever redirected.
+//! The only write path: every state change goes through the `Proposer`.
+//!
+//! 1. A handler authorizes the caller and calls `Proposer::propose`.
+//! 2. A follower forwards the proposal to the leader (`raft::forward`). Clients are never redirected.
+//! 3. The leader validates the command, sets its timestamp and encodes it once (`append`).
+//! 4. `group_commit` appends it to the Raft log together with concurrent writes.
+//! 5. Once it is committed, the state machine applies the rules, and its verdict returns to the caller.
 
 mod append;
 mod group_commit;
@@ -39,18 +44,18 @@ use crate::telemetry::spans::Span;
 use crate::telemetry::trace::{Trace, traceparent};
 use crate::time::now;
 
-/// On whose behalf a command is offered.
+/// The request that a command came from.
 #[derive(Clone, Debug)]
 pub struct WriteOrigin {
-    /// What the caller was authenticated by.
+    /// The caller's credential. The leader authenticates it again if the write is forwarded.
     pub credential: Credential,
-    /// Trace id of the call.
+    /// The request's trace ID.
     pub trace_id: Option<String>,
-    /// What tells a repeat of the call from another one.
+    /// Identifies retries of the same request.
     pub idempotency: Option<Idempotency>,
 }
 
-/// Offers commands to the log. Cheap to clone.
+/// Proposes commands to the Raft log from any node. Cheap to clone.
 #[derive(Clone)]
 pub struct Proposer {
     inner: Arc<Inner>,
@@ -61,29 +66,30 @@ struct Inner {
     group_commit: GroupCommit,
     forwarder: Forwarder,
     checks: LeaderChecks,
-    /// The judge of `checks`, in a hurry.
+    /// The validator of `checks` in inline mode, which gives up instead of doing expensive work.
     inline_validator: Validator,
-    /// Places of those who are judged apart.
+    /// Limits how many expensive validations run on blocking threads at once.
     validation_permits: Arc<Semaphore>,
+    /// Limits the number of writes in flight.
     write_permits: Arc<Semaphore>,
     metrics: Metrics,
     applies: ApplyTimings,
 }
 
-/// What a leader looks at before it takes a write.
+/// The checks that the leader runs before it appends a write.
 pub struct LeaderChecks {
-    /// Schemas, and what is sealed.
+    /// Validates commands against schemas, and encrypts secret values.
     pub judge: Validator,
-    /// On the volumes.
+    /// Rejects writes when the volumes are almost full.
     pub room: DiskSpace,
-    /// Of this node.
+    /// Supplies the timestamp, unless this node's clock is skewed.
     pub clock: CheckedClock,
-    /// How much waits for the disk.
+    /// Reports how many bytes are waiting to be written to disk.
     pub stats: StoreStats,
 }
 
 impl Proposer {
-    /// A write path over `raft`, and over `forwarder` where another node leads.
+    /// Creates a proposer that appends to `raft` while this node leads, and otherwise uses `forwarder`.
     pub fn new(
         raft: Raft,
         forwarder: Forwarder,
@@ -106,14 +112,15 @@ impl Proposer {
         }
     }
 
-    /// Writes that wait for their commit now.
+    /// Number of writes that are waiting to be committed.
     pub(crate) fn in_flight(&self) -> u64 {
         limits::WRITES
             .value
             .saturating_sub(self.inner.write_permits.available_permits()) as u64
     }
 
-    /// Writes `command` and waits until it is committed and applied on the leader.
+    /// Proposes `command`, and waits until the leader has committed and applied it. A rejected command is still `Ok`,
+    /// with the rejection in its verdict.
     pub async fn propose(&self, command: Command, origin: WriteOrigin) -> Result<WriteResult, ProposeError> {
         let name = command_name(&command);
         let span = Trace::current_span().child("propose", SpanKind::Internal);
@@ -125,6 +132,7 @@ impl Proposer {
         result
     }
 
+    /// Appends the command locally or forwards it to the leader, retrying while the leader is unknown or changing.
     async fn send_to_leader(
         &self,
         command: Command,
@@ -136,7 +144,7 @@ impl Proposer {
             trace_id,
             idempotency,
         } = origin;
-        // Before it is forwarded: a leader with an older program could not even read it.
+        // Check before forwarding, because a leader on an older release might not be able to decode the command.
         if let Err(rejection) = self.inner.checks.judge.check_cluster_version(&command) {
             let position = self.inner.checks.judge.applied();
             return Ok(WriteResult {
@@ -181,7 +189,8 @@ impl Proposer {
         }
     }
 
-    /// Writes `command` of this node itself, once and only while it leads; never forwards it.
+    /// Proposes a command from one of this node's own background tasks. Tries once, and fails if this node does not
+    /// lead.
     pub async fn propose_as_leader(&self, command: Command) -> Result<WriteResult, ProposeError> {
         let name = command_name(&command);
         let started = Instant::now();
@@ -205,8 +214,8 @@ impl Proposer {
         self.append(proposal, Span::default()).await.into_result()
     }
 
-    /// Writes what a follower forwarded and its credentials allow; never forwards it again. One attempt a proposal, in
-    /// order. Each span lasts until its attempt.
+    /// Appends authenticated writes that a follower forwarded; they are never forwarded again. Yields one result per
+    /// write, in order. Each span ends with its result.
     pub(crate) fn append_forwarded(&self, writes: Vec<(Proposal, Span)>) -> BoxStream<'static, WriteAttempt> {
         let count = u32::try_from(writes.len()).unwrap_or(u32::MAX);
         let Ok(permits) = Arc::clone(&self.inner.write_permits).try_acquire_many_owned(count) else {
@@ -219,7 +228,7 @@ impl Proposer {
         let attempts = futures::stream::iter(pending).then(|attempt| attempt);
         attempts
             .inspect(move |_| {
-                // The places are taken until the last answer.
+                // Hold the permits until the last result.
                 let _ = &permits;
             })
             .boxed()

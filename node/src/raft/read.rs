@@ -1,4 +1,8 @@
-//! The one read path: how fresh a read must be, and how fresh it was. Values then come from the local state.
+//! The only read path. `Reader::wait_for` delays a read until the local state meets the requested consistency, and
+//! reports how fresh it is. The caller then reads from the local state.
+//!
+//! A stale read does not wait. A read at an index waits until that index is applied. A linearizable read first gets a
+//! read index from the leader.
 
 use std::time::Duration;
 
@@ -19,30 +23,23 @@ use crate::raft::freshness::Freshness;
 use crate::raft::peers::Peers;
 use crate::raft::wire::Frame;
 
-/// Why a read cannot be served as fresh as asked.
+/// Why a read cannot meet the requested consistency.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// No leader could vouch for the read in time.
+    /// No leader confirmed a read index in time.
     #[error("no leader confirmed the read within {} ms", limits::LEADER_WAIT.value)]
     NoLeader,
-    /// The node lags.
+    /// This node did not apply the index in time.
     #[error("index {index} was not applied here within {} ms", limits::INDEX_WAIT.value)]
-    Lagging {
-        /// The index that was waited for.
-        index: u64,
-    },
+    Lagging { index: u64 },
     /// The entry was lost when the cluster was recovered.
     #[error("log index {index} was lost when this cluster was recovered from an older one: read the current state")]
-    Lost {
-        /// The index that was asked for.
-        index: u64,
-    },
-    /// What is applied here is older than the read allows.
+    Lost { index: u64 },
+    /// The local state is older than `max_age`.
     #[error("{}", too_stale(.age.as_ref(), .max_age))]
     TooStale {
-        /// How old it is; none when no leader was heard since the start.
+        /// `None` if no leader has been heard from since startup.
         age: Option<Duration>,
-        /// How old it may be.
         max_age: Duration,
     },
 }
@@ -55,17 +52,17 @@ fn too_stale(age: Option<&Duration>, max_age: &Duration) -> String {
     }
 }
 
-/// What a read saw.
+/// The log position and staleness of the state that a read uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadPoint {
-    /// At least everything up to this log index.
+    /// The state includes at least every entry up to this log index.
     pub index: u64,
-    /// Time since the state here was last known to be all that was committed; none when no leader was heard yet.
+    /// Time since the state was last known to include all committed entries; `None` if no leader has been heard from.
     pub age: Option<Duration>,
 }
 
 impl ReadPoint {
-    /// Refuses what is older than `max_age`.
+    /// Fails if the state is older than `max_age`, or of unknown age.
     pub fn check_max_age(self, max_age: Option<Duration>) -> Result<Self, ReadError> {
         match max_age {
             Some(max_age) if self.age.is_none_or(|age| age > max_age) => {
@@ -76,7 +73,7 @@ impl ReadPoint {
     }
 }
 
-/// The read path. Cheap to clone.
+/// Gives access to the local state at a chosen consistency. Cheap to clone.
 #[derive(Clone)]
 pub struct Reader {
     raft: Raft,
@@ -86,7 +83,8 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// A read path, and the task that asks the leader for read indexes until `stop`.
+    /// Returns the reader, and the task that fetches read indexes for it until `stop` is cancelled. The caller must
+    /// spawn the task.
     pub fn new(
         raft: Raft,
         state: StateReader,
@@ -110,7 +108,7 @@ impl Reader {
         &self.state
     }
 
-    /// Waits until the local state is as fresh as asked; what is read from it afterwards is.
+    /// Waits until the local state meets `consistency`. Reads made afterwards are at least that fresh.
     pub async fn wait_for(&self, consistency: Consistency) -> Result<ReadPoint, ReadError> {
         match consistency {
             Consistency::Stale => Ok(self.read_point()),
@@ -122,7 +120,7 @@ impl Reader {
                 Ok(self.read_point())
             }
             Consistency::Linearizable => {
-                // Stale reads carry no room for this.
+                // Boxed, so that stale reads keep a small future.
                 let index = Box::pin(self.read_index()).await?;
                 self.wait_until_applied(index).await?;
                 let age = Some(Duration::ZERO);
@@ -134,12 +132,12 @@ impl Reader {
         }
     }
 
-    /// Time since the local state was last known to be all that was committed; none when no leader was heard yet.
+    /// Time since the state was last known to include all committed entries; `None` if no leader has been heard from.
     pub fn state_age(&self) -> Option<Duration> {
         self.read_point().age
     }
 
-    /// Index up to which the log is committed, as far as this node has been told, by a leader or as one.
+    /// The highest commit index known to this node, as a follower or as the leader.
     pub fn committed(&self) -> u64 {
         let metrics = self.raft.metrics();
         let known = metrics
@@ -160,10 +158,11 @@ impl Reader {
     fn age(&self, applied: u64) -> Option<Duration> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        // Until it has applied an entry of its own term, a new leader may lack what an earlier one has acknowledged.
+        // Until it has applied an entry of its own term, a new leader may lack writes that its predecessor
+        // acknowledged.
         let is_caught_up = self.state.applied().is_some_and(|at| at.term == metrics.current_term);
         if metrics.state.is_leader() && is_caught_up {
-            // Who votes alone waits for nobody's word.
+            // A sole voter needs no acknowledgements.
             let is_alone = metrics.membership_config.voter_ids().count() == 1;
             let acked = metrics.last_quorum_acked.map(|acked| acked.elapsed());
             if is_alone { Some(Duration::ZERO) } else { acked }
@@ -172,7 +171,7 @@ impl Reader {
         }
     }
 
-    /// An index that everything acknowledged before this call is at or below. Never reused for another read.
+    /// Returns an index that covers every write acknowledged before this call. It is never cached for later reads.
     async fn read_index(&self) -> Result<u64, ReadError> {
         let began = Instant::now();
         loop {
@@ -190,7 +189,7 @@ impl Reader {
         receiver.await.ok()?
     }
 
-    /// Waits until `index` is applied here.
+    /// Waits until `index` is applied on this node.
     async fn wait_until_applied(&self, index: u64) -> Result<(), ReadError> {
         let reached = |position: &Option<confman_core::ids::LogPosition>| {
             can_serve(position.map(|position| position.index), index)
@@ -207,15 +206,15 @@ impl Reader {
     }
 }
 
-/// The leader's own read index, which a round of heartbeats confirms.
+/// Gets a read index on the leader, which confirms its leadership with a round of heartbeats.
 async fn local_read_index(raft: &Raft) -> Option<u64> {
     let linearizer = timeout(INDEX_TIMEOUT, raft.get_read_linearizer(POLICY));
     let linearizer = linearizer.await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())
 }
 
-/// Asks the leader, which may be this node, once for everybody who waits. Whoever comes while the question is out waits for the
-/// next one, since an index from before their read began would not cover writes acknowledged in between.
+/// Fetches one read index for all waiting reads. Reads that arrive during a fetch wait for the next one, because an
+/// index from before they began could miss writes acknowledged in between.
 async fn serve_read_indexes(
     raft: Raft,
     peers: Peers,
@@ -233,7 +232,7 @@ async fn serve_read_indexes(
         }
         let index = fetch_read_index(&raft, &peers).await;
         for responder in waiting.drain(..) {
-            // Whoever is gone needs no answer.
+            // The reader may have been cancelled.
             let _ = responder.send(index);
         }
     }

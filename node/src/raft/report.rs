@@ -1,4 +1,4 @@
-//! What each member says of itself, gathered for those who look after the cluster.
+//! Builds this node's status report and collects those of the other members, for the admin API and the leader's checks.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,12 +21,12 @@ use super::wire::{Frame, MemberReport};
 use crate::secrets::{Secrets, Voters};
 use crate::time::now;
 
-/// A member that does not answer for this long is shown without a report.
+/// A member that does not respond in time has no report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a leader asks the others for their free space.
 const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Reports on this node, and asks the others for theirs. Cheap to clone.
+/// Produces this node's report, and fetches those of other members. Cheap to clone.
 #[derive(Clone)]
 pub struct Reporter {
     raft: Raft,
@@ -37,7 +37,6 @@ pub struct Reporter {
 }
 
 impl Reporter {
-    /// Of the node on the volume with this `room`, and with these `secrets`.
     pub fn new(raft: Raft, peers: Peers, stats: StoreStats, disk_space: DiskSpace, secrets: Secrets) -> Self {
         Self {
             raft,
@@ -48,7 +47,6 @@ impl Reporter {
         }
     }
 
-    /// What this node says of itself.
     pub fn local_report(&self) -> MemberReport {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -75,7 +73,8 @@ impl Reporter {
         }
     }
 
-    /// Up to which committed entry each voter has the log on its disk, as far as this leader knows, or an earlier one has told `state`.
+    /// Returns the highest committed index that each voter is known to have on disk, from this leader or, through
+    /// `state`, an earlier one.
     pub fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
         let applied = state.applied().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();
@@ -94,7 +93,7 @@ impl Reporter {
         acked.filter(|(_, index)| *index > 0).collect()
     }
 
-    /// Every member, with its report where it answers.
+    /// Returns the cluster's status, with a report for each member that responds.
     pub async fn cluster(&self, cluster: &ClusterRecord) -> ClusterStatusView {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
@@ -118,7 +117,7 @@ impl Reporter {
         }
     }
 
-    /// What every other voter says of itself; none of one that does not answer.
+    /// Fetches the reports of the other voters; `None` for each that does not respond.
     pub async fn other_voters(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = membership.voter_ids().filter(|id| id != self.raft.node_id());
@@ -126,7 +125,7 @@ impl Reporter {
         futures::future::join_all(members.map(|(id, member)| self.fetch_report(id, member))).await
     }
 
-    /// What every member says of itself, this one and learners too; none of one that does not answer.
+    /// Fetches the reports of all members, including this node and learners; `None` for each that does not respond.
     pub async fn members(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         futures::future::join_all(membership.nodes().map(|(id, member)| self.fetch_report(*id, member))).await
@@ -153,7 +152,7 @@ impl Voters for Reporter {
 }
 
 impl DiskSpace {
-    /// Asks the other voters how full their volumes are, while this node leads, until `stop`.
+    /// Polls the other voters' free space while this node leads, until `stop` is cancelled.
     pub async fn poll_voters(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(FREE_SPACE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);

@@ -1,6 +1,6 @@
-//! Server side of the peers' service: decodes, hands to openraft, encodes. Headers are checked before (see
-//! [`super::wire::CheckHeaders`]), certificates in the handshake (see [`crate::net::tls`]) and against the membership (see
-//! [`super::peer_auth`]).
+//! The server side of the peer gRPC service: decodes each RPC, passes it to openraft and encodes the response. Before
+//! that, headers are checked by [`super::wire::CheckHeaders`], and certificates in the handshake ([`crate::net::tls`])
+//! and against the membership ([`super::peer_auth`]).
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -34,30 +34,26 @@ use crate::auth::authenticator::Authenticator;
 use crate::shares::Shares;
 use confman_store::types::NodeId;
 
-/// What the peers' service needs of the node.
+/// The peer gRPC service, with the node components that it uses.
 #[derive(Clone)]
 pub struct PeerService {
-    /// The Raft.
     pub raft: Raft,
-    /// The state, for how far it is applied.
+    /// Provides the applied index.
     pub reader: StateReader,
     /// Where received snapshots are written.
     pub inbox: SnapshotInbox,
-    /// The write path.
     pub proposer: Proposer,
-    /// Whom this node lets in, also in forwarded writes.
+    /// Authenticates the credentials of forwarded writes.
     pub authenticator: Arc<Authenticator>,
-    /// What readers know about the leader's last message.
+    /// Updated with each leader message, so that reads know their staleness.
     pub freshness: Freshness,
-    /// What this node says of itself.
     pub reporter: Reporter,
-    /// Who is a member.
     pub membership: MembershipManager,
-    /// Whether this node votes.
+    /// Whether this node may vote yet.
     pub ballot: VoteGate,
     /// Bytes of forwarded writes in flight, by the member that sent them.
     pub forwarded: Shares<NodeId>,
-    /// Set when this node stops, once Raft has.
+    /// Cancelled during shutdown, after Raft has stopped.
     pub stop: CancellationToken,
 }
 
@@ -70,7 +66,8 @@ impl Peer for PeerService {
 
     async fn append(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
         let pending: Arc<Mutex<VecDeque<PendingAppend>>> = Arc::default();
-        // A leader keeps its stream open for as long as it leads, and says nothing on it while nobody writes.
+        // A leader keeps its stream open for its whole term, and sends nothing on it without writes, so shutdown must
+        // end it.
         let stopped = || self.stop.clone().cancelled_owned();
         let (reader, freshness) = (self.reader.clone(), self.freshness.clone());
         let requests =
@@ -83,7 +80,7 @@ impl Peer for PeerService {
             }
             Ok(Frame::new(wire::encode_append_result(&result)))
         });
-        // A message that came while Raft stopped may never be answered.
+        // A message that arrived while Raft was stopping may never get a response.
         Ok(Response::new(Box::pin(responses.take_until(stopped()))))
     }
 
@@ -118,7 +115,7 @@ impl Peer for PeerService {
             .filter(|(number, _)| numbers.binary_search(number).is_err());
         let needed = missing.map(|(_, file)| file.length).fold(0, u64::saturating_add);
         let free = self.reporter.local_report().free_bytes;
-        // It would fill the volume to the last byte, at each try.
+        // Otherwise every attempt would fill the volume completely.
         if needed > free {
             return Err(Status::failed_precondition(format!(
                 "it needs {needed} bytes for the snapshot in addition to its old state, and {free} are free: give it a larger volume, or an empty one"
@@ -128,7 +125,7 @@ impl Peer for PeerService {
     }
 
     async fn snapshot(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frame>, Status> {
-        // It may be gigabytes. They are sent again when this node is back.
+        // A snapshot may be gigabytes, so abort on shutdown. The leader sends it again later.
         let received = self
             .stop
             .run_until_cancelled(self.install_snapshot(request.into_inner()));
@@ -192,7 +189,7 @@ impl PeerService {
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
     }
 
-    /// Who may have forgotten something elects nobody.
+    /// Rejects election RPCs until this node's log is confirmed intact.
     fn check_may_vote(&self) -> Result<(), Status> {
         if self.ballot.is_open() {
             return Ok(());
@@ -202,21 +199,22 @@ impl PeerService {
         ))
     }
 
-    /// Our vote, if it is above the sender's: gigabytes of a deposed leader are not worth receiving.
+    /// Returns this node's vote if it is higher than the sender's, to avoid receiving a large snapshot from a deposed
+    /// leader.
     fn higher_vote(&self, vote: &Vote) -> Option<Vote> {
         let ours = self.raft.metrics().borrow_watched().vote;
         (ours > *vote).then_some(ours)
     }
 }
 
-/// A leader's message that waits for its acceptance.
+/// The commit index and arrival time of an append that Raft has not accepted yet.
 struct PendingAppend {
     commit: u64,
     received_at: Instant,
 }
 
-/// The requests, until the stream ends or one cannot be decoded: what follows a gap must not be appended. `freshness` is
-/// told how far the log is committed.
+/// Decodes append requests, and reports their commit indexes to `freshness`. Ends at the first that cannot be decoded,
+/// because entries after a gap must not be appended.
 fn decoded_appends(
     frames: Streaming<Frame>,
     pending: Arc<Mutex<VecDeque<PendingAppend>>>,
@@ -265,7 +263,7 @@ fn write_chunk(
     Ok(receiver)
 }
 
-/// Runs file work on a blocking thread.
+/// Runs file I/O on a blocking thread.
 async fn blocking<T: Send + 'static, E: std::error::Error + Send + 'static>(
     work: impl FnOnce() -> Result<T, E> + Send + 'static,
 ) -> Result<T, Status> {
@@ -295,7 +293,7 @@ fn stopping() -> Status {
     Status::aborted("the node is stopping")
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "used as a function of map_err")]
+#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
 fn undecodable(error: CodecError) -> Status {
     Status::invalid_argument(format!("cannot decode the message: {error}"))
 }

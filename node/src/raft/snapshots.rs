@@ -1,5 +1,5 @@
-//! Snapshots by bytes of log: what has grown past the limit is folded into a snapshot, and openraft then purges the log
-//! but for the tail that [`super::config`] keeps. Where entries are large that tail would fill a volume, so it is also bound by bytes.
+//! Triggers snapshots by log size. After each, openraft purges the log except for the tail that [`super::config`]
+//! retains. With large entries that tail could fill the volume, so this also bounds it in bytes.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,16 +11,16 @@ use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 
-/// How often the size of the log is looked at.
+/// How often the log's size is checked.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// How many times the bytes between two snapshots stay in the log for those that lag.
+/// Number of snapshot intervals of log retained for lagging followers.
 const RETAINED_INTERVALS: usize = 4;
 
 /// When to take snapshots.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotOptions {
-    /// Bytes of log since the last snapshot that trigger the next.
+    /// Log growth in bytes that triggers the next snapshot.
     pub log_bytes: u64,
 }
 
@@ -28,12 +28,12 @@ pub struct SnapshotOptions {
 pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    // Asked for at this log index; not asked again before something was applied since.
+    // The applied index at the last trigger. No new snapshot is triggered until it advances.
     let mut triggered_at = None;
-    // Where the last snapshots end, the newest last.
+    // The end indexes of recent snapshots, oldest first.
     let mut snapshot_ends = VecDeque::new();
-    // Those of an earlier life are not known, and a node that is restarted often would never purge. At the start all of the log counts
-    // as new.
+    // Snapshots from before a restart are unknown, so a node that restarts often would never purge. At startup the
+    // whole log counts as new, which reveals whether it is already too large.
     let mut is_oversized =
         stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * RETAINED_INTERVALS as u64);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {

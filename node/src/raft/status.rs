@@ -1,4 +1,4 @@
-//! How this node sees the cluster, for the courier, the probes and the metrics.
+//! This node's view of the cluster and its readiness, for the operator, probes and metrics.
 
 use std::time::Duration;
 
@@ -13,19 +13,19 @@ use openraft::{RaftMetrics, ServerState};
 use super::Raft;
 pub use crate::compat::raft_status::*;
 
-/// A node that is further behind is not ready: entries known to be committed and not applied here.
+/// A node with more committed but unapplied entries is not ready.
 const MAX_READY_LAG: u64 = 1000;
 
-/// A node that has found no leader for so long after its start serves what it has: reads must not end with the quorum.
+/// A node without a leader becomes ready this long after startup, so that stale reads survive quorum loss.
 const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
 
-/// A disk that has been at one write for longer does not merely take its time.
+/// A single disk write that takes longer counts as stalled.
 const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// A Raft that does not run yet does not answer.
+/// Bounds the query, because Raft does not respond before it runs.
 const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The view of this node, with the cluster it is bootstrapped as; what its other parts know is left out.
+/// Returns this node's Raft status. The caller fills in the backup and encryption key fields.
 pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
     let term = raft.with_raft_state(|state| state.log_ids.last().map(|last| last.leader_id.term));
     let last_log_term = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term)
@@ -70,7 +70,7 @@ fn own_role(state: ServerState) -> MemberRole {
     }
 }
 
-/// The role of `id`, as far as the node of `metrics` knows.
+/// Returns the role of member `id` according to this node's `metrics`.
 pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRole {
     let votes = metrics.membership_config.voter_ids().any(|voter| voter == id);
     match (id == metrics.id, metrics.current_leader == Some(id), votes) {
@@ -82,7 +82,7 @@ pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRo
     }
 }
 
-/// Why this node should not be sent reads `up` after its start; none if it may. Says nothing about a quorum.
+/// Returns why this node should not receive requests, or `None` if it is ready. Does not require a quorum.
 pub fn not_ready_reason(raft: &Raft, initialised: bool, uptime: Duration) -> Option<&'static str> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
@@ -104,8 +104,8 @@ pub fn not_ready_reason(raft: &Raft, initialised: bool, uptime: Duration) -> Opt
     }
 }
 
-/// True if the disk of this node hangs while those of others do not: it lacks what is `committed`, as far as any leader has told. A majority
-/// has all of that on disk, so this is never true of all nodes, nor of a majority, however slow their disks are.
+/// Returns `true` if this node's disk is stalled and lacks entries that are already `committed`. A majority has those
+/// on disk, so this is never true of a majority, however slow their disks are.
 pub fn is_lagging_on_stalled_disk(stats: &StoreStats, committed: u64) -> bool {
     stats.current_write_duration() > DISK_STALL_THRESHOLD && stats.durable_index() < committed
 }

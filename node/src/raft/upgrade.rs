@@ -1,5 +1,5 @@
-//! Raises the cluster version after an upgrade. What is new in a version is written only once every member supports it and
-//! has done so for a while: until then each of them can go back to the program that it came from, afterwards none can.
+//! Raises the cluster version after an upgrade. New formats are only written once every member has supported them for
+//! the rollback window. Until then, members can be downgraded; afterwards, none can.
 
 use std::time::{Duration, Instant};
 
@@ -14,11 +14,11 @@ use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
 
-/// How often the members are asked while the cluster is behind the program of its leader.
+/// How often members are polled while the cluster version is below what the leader supports.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Raises the version of the cluster in `state` while this node leads, until `stop`; after every member has supported the
-/// new one for `rollback_window`, as seen by one leader.
+/// Raises the cluster version once this leader has seen all members support a newer one for `rollback_window`. Runs
+/// until `stop` is cancelled.
 pub async fn run(
     (state, reporter, proposer): (StateReader, Reporter, Proposer),
     rollback_window: Duration,
@@ -37,7 +37,7 @@ pub async fn run(
             continue;
         };
         let Some(common) = common_version(&reporter.members().await) else {
-            // Somebody is down, perhaps to be upgraded or to go back.
+            // A member is down, perhaps for an upgrade or a downgrade.
             continue;
         };
         let since = match supported {
@@ -59,7 +59,7 @@ pub async fn run(
     }
 }
 
-/// The highest version that every member supports; none if one does not answer.
+/// Returns the highest version that every member supports, or `None` if one did not respond.
 fn common_version(members: &[Option<MemberReport>]) -> Option<u16> {
     let supported = members
         .iter()

@@ -1,5 +1,10 @@
-//! What the leader adds to a command before it enters the log: the verdict of the schemas, with the revisions it looked
-//! at, and the protection of secrets. Apply compares the revisions, so that a verdict on what has moved counts nothing.
+//! Validates a command on the leader, before it enters the log.
+//!
+//! The `prepare` method checks the change against the schemas of every affected view, encrypts secret values, and
+//! attaches a `Verdict` that records the result and the revisions it was based on. The state machine compares those
+//! revisions when it applies the command, and does not accept an outdated verdict.
+//!
+//! Handlers also use the validator for dry runs, warnings and schema lookups.
 
 mod active_schemas;
 mod namespaces;
@@ -44,45 +49,44 @@ pub use crate::compat::raft_validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
-/// Compiled schemas that are kept.
+/// Capacity of the cache of compiled schemas.
 const CACHED_SCHEMAS: usize = 1_024;
-/// Most keys of a namespace that a schema about the whole of it may look at.
+/// Maximum keys per namespace that a cross-key schema can validate.
 const MAX_KEYS: usize = 10_000;
-/// As many of them are read while others wait.
+/// Maximum keys that inline validation reads.
 const MAX_INLINE_KEYS: usize = 100;
-/// Most open requests that are looked at before a schema is bound.
+/// Maximum open requests checked in a schema dry run.
 const MAX_REQUESTS_CHECKED: usize = 1_000;
 
-/// Why a command cannot be judged.
+/// Why a command could not be prepared for the log.
 #[derive(Debug, thiserror::Error)]
 pub enum ValidationError {
-    /// The rules say no, before anything is written.
+    /// The command is rejected before it enters the log.
     #[error(transparent)]
     Refused(#[from] Rejection),
-    /// The state cannot be read.
     #[error(transparent)]
     State(#[from] ReadError),
-    /// A secret cannot be sealed.
+    /// A secret value could not be encrypted.
     #[error(transparent)]
     Secret(#[from] SecretError),
-    /// A schema is new, or much of it or of the values is to be looked at; only of [`Validator::inline`].
+    /// Only in inline mode: a schema is not compiled yet, or validation is too expensive. Retry on a blocking thread.
     #[error("the command is slow to validate")]
     TakesLong,
 }
 
-/// Judges commands. Cheap to clone.
+/// Validates commands against the schemas, and encrypts their secret values. Cheap to clone.
 #[derive(Clone)]
 pub struct Validator {
     state: StateReader,
     schemas: Arc<SchemaCache>,
     secrets: Secrets,
-    /// Others wait: what may take long is left to be judged elsewhere.
+    /// Set when running on an async worker, where expensive work fails with `TakesLong` instead of blocking it.
     is_inline: bool,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
 }
 
 impl Validator {
-    /// Over the state of this node, with its sealing keys.
+    /// Creates a validator that reads this node's state and uses its encryption keys.
     pub fn new(state: StateReader, secrets: Secrets) -> Self {
         Self {
             state,
@@ -93,8 +97,8 @@ impl Validator {
         }
     }
 
-    /// The same for where others wait: rather than take more than a few milliseconds, [`Self::prepare`] ends with
-    /// [`ValidationError::TakesLong`].
+    /// Returns a copy for use on async workers. Its [`Self::prepare`] fails with [`ValidationError::TakesLong`] rather
+    /// than take more than a few milliseconds.
     #[must_use]
     pub fn inline(&self) -> Self {
         Self {
@@ -103,12 +107,12 @@ impl Validator {
         }
     }
 
-    /// Position of the state that is judged by; zeros before the first entry.
+    /// The log position of the state used for validation; zero before the first entry.
     pub fn applied(&self) -> LogPosition {
         self.state.applied().unwrap_or(LogPosition { term: 0, index: 0 })
     }
 
-    /// What `command` would come to as the next log entry. Nothing is kept.
+    /// Returns the outcome that `command` would have as the next log entry, without storing anything.
     pub(crate) fn dry_run(
         &self,
         view: &SnapshotView<'_>,
@@ -128,23 +132,23 @@ impl Validator {
         dry_run(view, at, &proposal)
     }
 
-    /// The sealing keys.
+    /// The encryption keys.
     pub fn secrets(&self) -> &Secrets {
         &self.secrets
     }
 
-    /// Refuses what came with a later version than the cluster has: some member may not understand it.
+    /// Rejects a command that needs a newer cluster version, because some member may not be able to decode it.
     pub fn check_cluster_version(&self, command: &Command) -> Result<(), Rejection> {
         let needed = command.needed_version();
         let version = self.state.cluster_version();
-        // Bootstrap has asked every member which version it supports.
+        // Bootstrap has already checked the version that every member supports.
         if needed <= version || (matches!(command, Command::InitialiseCluster(_)) && self.state.cluster().is_none()) {
             return Ok(());
         }
         Err(Rejection::NewerClusterVersion { needed, version })
     }
 
-    /// Adds to `command` what only the leader may, by the state applied here.
+    /// Validates `command` against this node's applied state, attaches the verdict, and encrypts its secret values.
     pub fn prepare(&self, command: &mut Command) -> Result<(), ValidationError> {
         self.check_cluster_version(command)?;
         self.state.read(|view| self.prepare_in(view, command))?;
@@ -198,7 +202,7 @@ impl Validator {
                 review.verdict = self.validate_request(view, &review.request_id, http_reviewer(&review.review))?;
             }
             Command::PublishHeld(held) => match self.validate_request(view, &held.request_id, None) {
-                // Nobody waits for the answer, so the log has to record it.
+                // No client is waiting for the result, so record the rejection in the log.
                 Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
                 verdict => held.verdict = verdict?,
             },
@@ -238,7 +242,7 @@ impl Validator {
         Ok(())
     }
 
-    /// What would be violated if `value` were published as `key` now, and is not yet.
+    /// Returns the new violations that publishing `value` as `key` would cause now.
     pub fn would_violate(
         &self,
         namespace: &NamespacePath,
@@ -246,14 +250,15 @@ impl Validator {
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, ValidationError> {
         let edit = Edit::value(key, Some(value));
-        // Whoever reads a draft is an editor, and descendants inherit roles together with values.
+        // Descendants may be named: only editors read drafts, and descendants inherit roles along with values.
         let verdict = self
             .state
             .read(|view| self.build_verdict(view, namespace, &edit, Purpose::Write, &|_| true))?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
-    /// The verdict on publishing `edit`, with its warnings where they count. `actor` gets the refusal, if over HTTP.
+    /// Returns the verdict on publishing `edit`, with warnings if the workflow denies them. `actor` is the HTTP caller,
+    /// if any; violations name only the descendants that they may read.
     fn validate_write(
         &self,
         view: &SnapshotView<'_>,
@@ -267,7 +272,7 @@ impl Validator {
         Ok(verdict)
     }
 
-    /// The verdict on a change of `final`; none if the description keeps it.
+    /// Returns the verdict on a metadata change that flips `final`, or `None` if `final` is unchanged.
     fn validate_metadata(
         &self,
         view: &SnapshotView<'_>,
@@ -282,6 +287,7 @@ impl Validator {
         self.validate_write(view, &command.namespace, &edit, Some(&command.actor))
     }
 
+    /// In inline mode, fails with `TakesLong` if more than `MAX_INLINE_KEYS` keys must be read.
     fn check_inline_key_limit(&self, keys: usize) -> Result<(), ValidationError> {
         if self.is_inline && keys > MAX_INLINE_KEYS {
             return Err(ValidationError::TakesLong);
@@ -289,7 +295,7 @@ impl Validator {
         Ok(())
     }
 
-    /// In a hurry, leaves what takes long to be judged elsewhere.
+    /// In inline mode, fails with `TakesLong` if validating `object` would be expensive.
     fn check_inline_cost(&self, schema_set: &SchemaSet, object: &NamespaceObject) -> Result<(), ValidationError> {
         if self.is_inline && !schema_set.is_quick(object) {
             return Err(ValidationError::TakesLong);
@@ -297,7 +303,7 @@ impl Validator {
         Ok(())
     }
 
-    /// Every schema that holds, together.
+    /// Compiles the schemas that `namespaces` bind into one set.
     fn compile_schema_set(
         &self,
         view: &SnapshotView<'_>,
@@ -311,11 +317,12 @@ impl Validator {
         Ok(SchemaSet::new(compiled))
     }
 
-    /// A value of `key` in `namespace` as the schemas see it: decrypted, where it can be.
+    /// Converts a value to the form that schemas validate, decrypting it if possible.
     fn schema_value(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> SchemaValue {
         SchemaValue::from_value(&self.decrypted(namespace, key, value))
     }
 
+    /// Decrypts `value`. Returns it unchanged if it is not encrypted or cannot be decrypted.
     fn decrypted<'v>(
         &self,
         namespace: &NamespacePath,
@@ -328,7 +335,7 @@ impl Validator {
         plaintext.and_then(Result::ok).map_or(Cow::Borrowed(value), Cow::Owned)
     }
 
-    /// Seals or keys a value where the rules ask for it.
+    /// Encrypts a value if its key is `encrypted`, or gives it a keyed digest if the key is only `sensitive`.
     fn protect_secret(
         &self,
         namespace: &NamespacePath,
@@ -361,7 +368,8 @@ impl Validator {
     }
 }
 
-/// Without an `actor`, a refusal goes into an object's status or the log, so it may name no descendant.
+/// Always `false` without an `actor`: the rejection then goes into an object's status or the log, and must not name
+/// descendants.
 fn may_read(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
     actor.is_some_and(|actor| {
         is_authorized(

@@ -1,5 +1,5 @@
-//! What peers exchange: one frame type for every call, the headers that say who speaks, and the small messages that
-//! belong to no record of the store. Their schema is `node/store/proto/peer.proto`.
+//! Wire types of the gRPC protocol between nodes: the `Frame` that wraps every message, the identity headers, and the
+//! messages that are not store records. The schema is `node/store/proto/peer.proto`.
 
 mod forward;
 mod headers;
@@ -22,52 +22,51 @@ pub use self::proto::{
 use super::membership::error::{MembershipError, MembershipOutcome};
 pub use crate::compat::raft_wire::*;
 
-/// Largest frame: an append of 1 MiB may carry one entry that is larger.
+/// Maximum frame size. Append batches are limited to 1 MiB, but a single entry may be larger.
 pub const MAX_FRAME_BYTES: usize = 64 * 1024 * 1024;
 
 impl Frame {
-    /// A frame with this body.
     pub fn new(body: Bytes) -> Self {
         Self { body }
     }
 
-    /// A frame with this message.
+    /// Encodes `message` into a frame.
     pub fn from_message(message: &impl prost::Message) -> Self {
         Self::new(message.encode_to_vec().into())
     }
 
-    /// Reads the message.
+    /// Decodes the body as an `M`.
     pub fn read<M: prost::Message + Default>(self) -> Result<M, Status> {
         M::decode(self.body).map_err(|error| Status::invalid_argument(format!("cannot decode the message: {error}")))
     }
 }
 
 impl HelloResponse {
-    /// Highest cluster version that its program supports.
+    /// The highest cluster version that the peer's binary supports.
     pub fn supported_version(&self) -> u16 {
         supported_version(self.cluster_version)
     }
 }
 
 impl MemberReport {
-    /// What its clock shows, if it says.
+    /// The member's wall-clock time, if reported.
     pub fn time(&self) -> Option<Timestamp> {
         (self.time != 0).then(|| Timestamp::from_millis(self.time))
     }
 
-    /// Highest cluster version that its program supports.
+    /// The highest cluster version that the member's binary supports.
     pub fn supported_version(&self) -> u16 {
         supported_version(self.cluster_version)
     }
 }
 
-/// A cluster version as a peer says it; one that says none supports the first.
+/// Converts a reported cluster version. A peer that reports none (0) supports only the first version.
 fn supported_version(reported: u32) -> u16 {
     u16::try_from(reported).unwrap_or(u16::MAX).max(FIRST_VERSION)
 }
 
 impl MembershipResponse {
-    /// The answer that says `changed`.
+    /// Encodes the result of a membership change.
     pub fn of(changed: MembershipOutcome) -> Self {
         let (state, node_id) = match changed {
             MembershipOutcome::Learner(id) => (MembershipState::Learner, id),
@@ -81,7 +80,7 @@ impl MembershipResponse {
         }
     }
 
-    /// What it says.
+    /// Decodes the result. Fails on an unknown state, which means that the leader runs a newer version.
     pub fn read(self) -> Result<MembershipOutcome, MembershipError> {
         match self.state() {
             MembershipState::Learner => Ok(MembershipOutcome::Learner(self.node_id)),

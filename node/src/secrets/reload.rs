@@ -1,5 +1,7 @@
-//! Sealing keys that change while the node runs. A mounted file changes on every node at another time: a new first key opens at
-//! once, and seals once every voter that answers has it, so that none is asked for a value that it cannot open.
+//! Reloads the encryption keys when their file changes.
+//!
+//! A mounted Secret is updated at a different time on each node. A new first key is therefore used for decryption at
+//! once, but for encryption only when every reachable voter has it, so that no voter stores a value it cannot decrypt.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,18 +12,19 @@ use tokio_util::sync::CancellationToken;
 
 use super::{EncryptionKeySet, Secrets};
 
-/// A mounted Secret changes a minute after it was written; looking more often than this gains nothing.
+/// A mounted Secret takes about a minute to update, so polling more often gains nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The other voters of the cluster.
+/// Queries the other voters in the cluster for their encryption keys.
 pub trait Voters: Send + Sync {
-    /// The names of the encryption keys of each one that answers.
+    /// Returns the key names held by each reachable voter.
     fn key_names(&self) -> impl Future<Output = Vec<Vec<String>>> + Send;
 }
 
 impl Secrets {
-    /// Reads the file at `path`: lines of `NAME:BASE64`, the first seals, all open. Without a file that can be used the node
-    /// runs, and refuses what it would have to seal: everything else needs no keys.
+    /// Loads a file of `NAME:BASE64` lines. The first key encrypts; all of them decrypt.
+    ///
+    /// Errors are only logged: without keys the node still runs, and rejects only the writes that need them.
     pub fn load(&self, path: &Path) {
         match EncryptionKeySet::read(path) {
             Ok(keys) => self.keys.store(Some(Arc::new(keys))),
@@ -29,7 +32,7 @@ impl Secrets {
         }
     }
 
-    /// Takes up what changes in that file, until `stop`. What cannot be used is logged, and the last keys stay in use.
+    /// Reloads the key file periodically until `stop` is cancelled. On error, logs it and keeps the previous keys.
     pub async fn reload_periodically(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
         let mut last_error = None;
         while stop
@@ -74,12 +77,12 @@ impl Secrets {
 }
 
 impl EncryptionKeySet {
-    /// Whether the key `before`, which has sealed until now, is still there behind a newer one.
+    /// Whether `previous`, the key used for encryption so far, is still listed but no longer first.
     fn is_demoted(&self, previous: &str) -> bool {
         self.current != previous && self.by_name.contains_key(previous)
     }
 
-    /// Whether the first key is among those of every other node.
+    /// Whether every other node has the first key.
     fn is_known_to_all<'a>(&self, others: impl IntoIterator<Item = &'a [String]>) -> bool {
         others.into_iter().all(|names| names.contains(&self.current))
     }

@@ -1,7 +1,8 @@
-//! Backups of the cluster: the newest snapshot with the log after it, in a folder or a bucket, on demand and by a schedule.
+//! Scheduled and on-demand backups to a directory or bucket. A backup is the latest snapshot plus the log entries after
+//! it.
 //!
-//! Any node can take one. The leader keeps the schedule, by what it finds at the destination: a new leader goes on where the
-//! last one was. Values that are sealed stay sealed; the keys are not in it.
+//! Any node can take one. Only the leader runs the schedule, which it derives from the backups at the destination, so
+//! it survives leader changes. Encrypted values stay encrypted, and the encryption keys are not included.
 
 mod destination;
 pub mod fetch;
@@ -27,58 +28,50 @@ pub use crate::compat::tasks_backup::*;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
-/// How often the schedule is looked at.
+/// How often to check whether a backup is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Pause after a backup that failed.
+/// Delay before retrying a failed scheduled backup.
 const RETRY_DELAY: Duration = Duration::from_mins(5);
-/// Where the log entries of a backup are.
+/// Name of the log file within a backup.
 const LOG_FILE: &str = "log";
-/// Where the snapshot of a backup is.
+/// Name of the snapshot directory within a backup.
 const SNAPSHOT_DIR: &str = "snapshot";
 
-/// Where backups go, and when.
+/// Backup destination, schedule and retention.
 #[derive(Clone, Debug)]
 pub struct BackupOptions {
-    /// Where they go; none, and there are none.
+    /// `None` disables backups.
     pub destination: Option<Destination>,
-    /// Time between two backups; zero, and they are taken on demand only.
+    /// Time between scheduled backups. Zero means on demand only.
     pub interval: Duration,
-    /// How many are kept; older ones go once a new one is complete.
+    /// Number of backups to retain. Older ones are deleted after a new one completes.
     pub keep: usize,
-    /// Folder on the volume for what is on its way.
+    /// Directory on the data volume for temporary files.
     pub scratch: PathBuf,
 }
 
-/// Why no backup was taken.
+/// An error taking or listing backups.
 #[derive(Debug, thiserror::Error)]
 pub enum TakeBackupError {
-    /// There is no destination.
     #[error("this node was started without --backup-url, so it has no backup destination")]
     NoDestination,
-    /// One is being taken.
     #[error("a backup is already running on this node")]
     Busy,
-    /// The cluster does not exist.
     #[error("the cluster is not initialised")]
     NotInitialised,
-    /// The volume of this node.
+    /// Reading from this node's volume failed.
     #[error(transparent)]
     Source(#[from] BackupError),
-    /// A file of the volume is not what was written: nothing could be restored from it.
+    /// A snapshot file on this node's volume fails its checksum, so the backup could not be restored.
     #[error("{} on the volume of this node is damaged; empty its data directory, so that it joins as a new member", path.display())]
-    Damaged {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The destination.
+    Damaged { path: PathBuf },
     #[error(transparent)]
     Destination(#[from] DestinationError),
-    /// The node stops.
     #[error("the node is stopping")]
     Stopping,
 }
 
-/// Takes backups. Cheap to clone.
+/// Takes, lists and prunes this node's backups. Cheap to clone.
 #[derive(Clone)]
 pub struct Backups {
     inner: Arc<Inner>,
@@ -95,7 +88,7 @@ struct Inner {
 }
 
 impl Backups {
-    /// Of the volume that `source` and `state` read.
+    /// `source` and `state` must read the same data volume.
     pub fn new(
         options: BackupOptions,
         (source, state): (BackupSource, StateReader),
@@ -116,16 +109,17 @@ impl Backups {
         }
     }
 
-    /// Takes one now, and removes those that are too many.
+    /// Takes a backup now, then prunes old ones.
     ///
     /// # Errors
-    /// If it is not complete at the destination. What is there of it is removed, at once or after a day.
+    /// Fails if the backup could not be stored completely. Partial files are deleted at once or, failing that, after a
+    /// day.
     pub async fn take(&self) -> Result<BackupView, TakeBackupError> {
         let destination = self.destination()?;
         let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
         let mut place = None;
         let log = self.inner.options.scratch.join("backup-log");
-        // First: incomplete backups may hold the space that this one needs.
+        // Clean up first, since incomplete backups may occupy the space that this one needs.
         let cleanup = match self.inner.state.cluster() {
             Some(cluster) => remove_incomplete(destination, &cluster.cluster_id).await,
             None => Ok(()),
@@ -167,17 +161,17 @@ impl Backups {
         Ok(view)
     }
 
-    /// Every complete backup of this cluster, the oldest first.
+    /// Lists this cluster's complete backups, oldest first.
     ///
     /// # Errors
-    /// If the destination cannot be read.
+    /// Fails if the destination cannot be read.
     pub async fn list(&self) -> Result<Vec<BackupView>, TakeBackupError> {
         let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         let found = manifest::list(self.destination()?, Some(&cluster.cluster_id)).await?;
         Ok(found.iter().map(BackupManifest::to_view).collect())
     }
 
-    /// Keeps the schedule while this node leads, until `stop`.
+    /// Takes scheduled backups while this node is the leader, until `stop` is cancelled.
     pub async fn run(self, is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         let interval = self.inner.options.interval;
         if self.inner.options.destination.is_none() || interval.is_zero() {
@@ -185,7 +179,7 @@ impl Backups {
         }
         let mut ticks = tokio::time::interval(CHECK_INTERVAL.min(interval));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        // Until then the destination need not be asked.
+        // The destination is not queried again before this time.
         let mut next_check = Instant::now();
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
             if !*is_leader.borrow() || self.inner.state.cluster().is_none() {
@@ -207,14 +201,14 @@ impl Backups {
         }
     }
 
-    /// How long it is until the next one is due.
+    /// Takes a backup if one is due. Returns the time until the next one.
     async fn take_if_due(&self) -> Result<Duration, TakeBackupError> {
         let interval = self.inner.options.interval;
         let newest = self.list().await.inspect_err(|error| self.record_failure(error))?.pop();
         if let Some(newest) = newest {
             self.record_newest(&newest);
             let age = now().as_millis() - newest.taken_at.as_millis();
-            // One from the future says nothing about when the next is due.
+            // Ignore a backup dated in the future, which would otherwise postpone the schedule.
             let age = u64::try_from(age).ok().map(Duration::from_millis);
             if let Some(remaining) = age.and_then(|age| interval.checked_sub(age)) {
                 return Ok(remaining);
@@ -226,12 +220,11 @@ impl Backups {
         }
     }
 
-    /// What is known of backups since the start.
+    /// The latest success and failures seen since the node started.
     pub fn status(&self) -> BackupStatus {
         self.inner.status.lock().clone()
     }
 
-    /// Notes that this complete one is the newest.
     fn record_newest(&self, newest: &BackupView) {
         self.inner.metrics.set_last_backup(newest.taken_at, newest.bytes);
         self.inner.status.lock().last_at = Some(newest.taken_at);
@@ -258,7 +251,8 @@ impl Backups {
             .ok_or(TakeBackupError::NoDestination)
     }
 
-    /// With the file `log` on the way; `place` is where something may be left if it fails.
+    /// Uploads a backup, using `log` as a temporary file. Sets `upload_dir` before uploading, so that the caller can
+    /// clean up after a failure.
     async fn upload_backup(
         &self,
         destination: &Destination,
@@ -269,7 +263,7 @@ impl Backups {
         let taken_at = now();
         let source = self.inner.source.clone();
         let path = log.to_owned();
-        // The snapshot's files stay until `gathered` goes.
+        // `gathered` keeps the snapshot's files from being deleted until it is dropped.
         let gathered = tokio::task::spawn_blocking(move || source.gather(&path));
         let gathered = gathered.await.map_err(|_| TakeBackupError::Stopping)??;
         let mut files = vec![(LOG_FILE.to_owned(), log.to_owned(), None)];
@@ -299,15 +293,15 @@ impl Backups {
                 sha256: stored.sha256,
             });
         }
-        // Last: a backup without it is none.
+        // Write the manifest last: it marks the backup as complete.
         destination
             .put(&backup.file_path(manifest::FILE_NAME), &backup.to_json())
             .await?;
         Ok(backup.to_view())
     }
 
-    /// Removes those that are too many, but never the one that was `just_taken`. One that cannot be removed, such as under a
-    /// legal hold, does not stop the others.
+    /// Deletes the oldest backups beyond the retention count, but never `just_taken`. Continues past backups that
+    /// cannot be deleted, such as those under a legal hold.
     async fn prune(&self, destination: &Destination, just_taken: &BackupView) -> Result<(), DestinationError> {
         let cluster = &just_taken.cluster_id;
         let backups = manifest::list(destination, Some(cluster)).await?;
@@ -317,7 +311,7 @@ impl Backups {
         for old in old.take(excess) {
             tracing::info!(name = old.name, "removing an old backup");
             let removed = async {
-                // First: what is left of it is no backup.
+                // Delete the manifest first, so that a partly deleted backup is never listed.
                 destination.delete(&old.file_path(manifest::FILE_NAME)).await?;
                 destination.delete_dir(&old.file_path("")).await
             };
@@ -327,7 +321,7 @@ impl Backups {
     }
 }
 
-/// Removes the backups of `cluster` that were not completed in a day.
+/// Deletes backups of `cluster` that are over a day old and still have no manifest.
 async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Result<(), DestinationError> {
     let cutoff = manifest::backup_name(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
     let mut result = Ok(());
@@ -346,7 +340,7 @@ async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Re
     result
 }
 
-/// The files of a snapshot: names in a backup, where they are, and the CRC-32C of those that have one.
+/// Lists a snapshot's files as (name in the backup, local path, CRC-32C if known).
 fn snapshot_files(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)> {
     let manifest = format!("{SNAPSHOT_DIR}/{}", snapshot::MANIFEST);
     let mut files = vec![(manifest, snapshot.manifest_path(), None)];
@@ -358,10 +352,10 @@ fn snapshot_files(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)>
     files
 }
 
-/// Every complete backup at `destination`, of any cluster, the oldest first.
+/// Lists the complete backups of all clusters at `destination`, oldest first.
 ///
 /// # Errors
-/// If the destination cannot be read.
+/// Fails if the destination cannot be read.
 pub async fn list_all(destination: &Destination) -> Result<Vec<BackupView>, DestinationError> {
     let found = manifest::list(destination, None).await?;
     Ok(found.iter().map(BackupManifest::to_view).collect())

@@ -1,5 +1,7 @@
-//! Live values that are older than their schemas allow (`x-confman-rotation-days`): every node knows those of its own
-//! state, and the leader has the log note each version once, which tells the webhooks.
+//! Finds live values that are overdue for rotation according to their schema's `x-confman-rotation-days`.
+//!
+//! Every node scans its own state hourly. The leader also proposes one `NoteRotation` per overdue version, which
+//! triggers the webhooks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,15 +26,15 @@ use crate::raft::validate::{compile_with_references, own_schema_text};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
-/// Pause between two looks. What is due is days old, so it may become known an hour late.
+/// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);
-/// Values that are read in one piece.
+/// Values read per page during a scan.
 const PAGE_SIZE: usize = 1000;
-/// Schemas kept compiled during a look; namespaces come in the order of their paths, so neighbours share them.
+/// A small cache suffices: namespaces are scanned in path order, and neighbours share schemas.
 const SCHEMA_CACHE_SIZE: usize = 32;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
-/// A live version that is too old.
+/// A live version that is overdue for rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct OverdueVersion {
     version: u64,
@@ -41,7 +43,7 @@ struct OverdueVersion {
 
 type OverdueKeys = BTreeMap<ConfigKey, OverdueVersion>;
 
-/// What is due for rotation. Cheap to clone.
+/// Tracks which values are overdue for rotation. Cheap to clone.
 #[derive(Clone)]
 pub struct Rotation {
     inner: Arc<Inner>,
@@ -55,7 +57,7 @@ struct Inner {
 }
 
 impl Rotation {
-    /// Knows nothing before the first look.
+    /// Reports nothing as overdue until the first scan.
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
         let inner = Inner {
             state,
@@ -66,17 +68,17 @@ impl Rotation {
         Self { inner: Arc::new(inner) }
     }
 
-    /// Since when `version` is live for longer than it should be; none if it is not, by the last look.
+    /// Returns when `version` became overdue, or `None` if it was not overdue at the last scan.
     pub fn due_since(&self, version: &Version) -> Option<Timestamp> {
         let due = self.inner.due.read();
         let due = due.get(&version.namespace)?.get(&version.key)?;
         (due.version == version.number).then_some(due.since)
     }
 
-    /// The keys of `namespace` that were due at the last look, and have no new value since.
+    /// Returns the keys of `namespace` that were overdue at the last scan and have not been updated since.
     ///
     /// # Errors
-    /// The state cannot be read.
+    /// Fails if the state cannot be read.
     pub fn due_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         let due = self.inner.due.read().get(namespace).cloned().unwrap_or_default();
         let mut keys = Vec::new();
@@ -89,7 +91,7 @@ impl Rotation {
         Ok(keys)
     }
 
-    /// Looks every hour, and has what is due noted while `leads` says so; until `stop`.
+    /// Scans hourly and on each leadership change until `stop` is cancelled. The leader also reports overdue values.
     pub async fn run(self, proposer: Proposer, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(SCAN_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -118,14 +120,14 @@ impl Rotation {
         }
     }
 
-    /// Looks at all live values with a time of rotation, as of `at`.
+    /// Rescans all live values that have a rotation period, using `at` as the current time.
     ///
     /// # Errors
-    /// The state cannot be read.
+    /// Fails if the state cannot be read.
     pub async fn scan(&self, at: Timestamp) -> Result<(), ReadError> {
         let rotation = self.clone();
         let handle = tokio::task::spawn_blocking(move || rotation.scan_blocking(at));
-        // A runtime that is going down drops the look; nobody asks any more.
+        // The runtime drops the task when it shuts down, and the result is then no longer needed.
         handle.await.unwrap_or(Ok(()))
     }
 
@@ -196,7 +198,7 @@ impl Rotation {
         Ok(SchemaSet::new(schemas))
     }
 
-    /// Has the log note what is due and was not noted before; only as leader.
+    /// Proposes a `NoteRotation` for each overdue version that has not been reported yet. Call only on the leader.
     pub async fn report_overdue(&self, proposer: &Proposer) {
         let rotation = self.clone();
         let commands = tokio::task::spawn_blocking(move || rotation.unreported()).await;
@@ -237,7 +239,7 @@ impl Rotation {
     }
 }
 
-/// When `version` is as old as its schemas allow; none if they do not say.
+/// Returns when `version` becomes due for rotation, or `None` if its schemas set no rotation period.
 fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
     let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
     let age = i64::from(days) * MS_PER_DAY;

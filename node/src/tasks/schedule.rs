@@ -1,7 +1,8 @@
-//! The leader publishes approved requests when their `publishAt` has come and no freeze holds them.
+//! Scheduled publishing. The leader publishes approved requests once their `publishAt` time has passed and no freeze
+//! applies.
 //!
-//! All that it needs is replicated, so a new leader carries on at once. The state machine checks the time again and publishes a
-//! request only once, so proposing early or twice changes nothing.
+//! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
+//! request only once, so an early or duplicate proposal is harmless.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,21 +25,20 @@ use crate::auth::access::lineage;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
 
-/// Time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// How long a request is left alone after a failure, or when it turns out not to be held.
+/// Delay before rechecking a request that failed to publish or is not held for scheduled publishing.
 const BACKOFF: Duration = Duration::from_secs(1);
-/// Namespaces that are published at once. Within one, requests go in order.
+/// Number of namespaces published concurrently. Requests within a namespace are published in order.
 const CONCURRENCY: usize = 64;
 
-/// What never changes about an approved request, so that it is read only once while it waits.
+/// The immutable fields of an approved request, cached so that it is not reread on every check, and its retry time.
 struct WaitingRequest {
     namespace: NamespacePath,
     publish_at: Option<Timestamp>,
     submitted_at: Option<Timestamp>,
-    /// It was submitted for manual publishing.
+    /// The request was submitted for manual publishing.
     is_manual: bool,
-    /// Governance does not wait for its own namespace's freeze.
+    /// False for governance requests, which are exempt from their own namespace's freeze.
     changes_values: bool,
     retry_at: Option<Instant>,
 }
@@ -56,12 +56,12 @@ impl WaitingRequest {
     }
 }
 
-/// The approved requests.
+/// Cache of the approved requests that are waiting to be published.
 #[derive(Default)]
 struct Schedule(BTreeMap<RequestId, WaitingRequest>);
 
 impl Schedule {
-    /// The requests to publish now, by namespace, the earliest first.
+    /// Refreshes the cache and returns the requests to publish now, grouped by namespace, earliest first.
     fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let mut cached = std::mem::take(&mut self.0);
         for id in view.request_ids(RequestState::Approved)? {
@@ -101,7 +101,7 @@ impl Schedule {
     async fn publish_due(mut self, state: &StateReader, proposer: &Proposer) -> Self {
         let state = state.clone();
         let reading = tokio::task::spawn_blocking(move || (state.read(|view| self.due_requests(view)), self));
-        // It fails only when the runtime shuts down.
+        // The task fails only when the runtime shuts down.
         let Ok((due, mut schedule)) = reading.await else {
             return Self::default();
         };
@@ -119,7 +119,7 @@ impl Schedule {
     }
 }
 
-/// True if a protected namespace whose values `request` changes is frozen.
+/// Whether `request` changes the values of a protected namespace that is frozen.
 fn changes_frozen_values(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -130,7 +130,8 @@ fn changes_frozen_values(
     Ok(found.is_some_and(|(effect, cluster)| effect.freeze(&cluster, time).is_some()))
 }
 
-/// Publishes `requests` one after the other, and returns those that failed by themselves. The next check retries the rest.
+/// Publishes `requests` in order and returns those that need a backoff. Stops early on a transient error, leaving the
+/// rest for the next check.
 async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
     for id in requests {
@@ -140,7 +141,7 @@ async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId
             refusal: None,
         });
         let reason = match proposer.propose_as_leader(command).await.map(|result| result.verdict) {
-            // A freeze that only the leader's validation knows of can still hold it.
+            // Still held by a freeze that only the leader's validation detects.
             Ok(Ok(Outcome::Request(request))) if !request.state.is_final() => {
                 failed.push(id);
                 continue;
@@ -156,7 +157,7 @@ async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId
     failed
 }
 
-/// Publishes what is due while `leads` says so, until `stop`.
+/// Publishes due requests while this node is the leader, until `stop` is cancelled.
 pub(crate) async fn run(
     state: StateReader,
     proposer: Proposer,

@@ -1,5 +1,7 @@
-//! Watching: one task reads every change once, in log order, and whoever watches takes it from there. What a watcher is
-//! too slow for is not kept for it: it reads that from the state.
+//! The change feed behind watch streams and long polls.
+//!
+//! One task (`Feed`) reads each change from the audit trail once, in log order, into a bounded buffer shared by all
+//! watchers. Nothing is queued per watcher: a `Watcher` that falls behind the buffer catches up from the store.
 
 mod change;
 mod feed;

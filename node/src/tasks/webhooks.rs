@@ -1,7 +1,11 @@
-//! Sends webhooks: the leader takes due deliveries from the replicated outbox, makes one attempt each, and proposes what
-//! came of it. At least once: an attempt whose result was not written in time is made again, by this leader or the next.
+//! Webhook delivery. Publishing only adds deliveries to a replicated outbox in the same write; it never waits for them.
+//! The leader then:
 //!
-//! Nothing waits for it: a publish puts its deliveries into the outbox in the same write, and is done.
+//! 1. reads the due deliveries (`outbox`) and picks those that may start (`scheduler`);
+//! 2. builds and signs each message (`payload`, `secret`) and makes one attempt (`send`);
+//! 3. proposes the result through Raft.
+//!
+//! Delivery is at least once: if a result is not committed, this leader or the next repeats the attempt.
 
 pub mod address;
 pub mod outbox;
@@ -36,27 +40,27 @@ use self::secret::{WebhookSecretError, WebhookSecrets};
 use self::send::{Message, Sender, trusted_roots};
 pub use crate::compat::tasks_webhooks::*;
 
-/// Shortest pause between two looks at the outbox, however much is written.
+/// Minimum delay between outbox scans, however high the write rate.
 const MIN_SCAN_DELAY: Duration = Duration::from_millis(50);
-/// A pause is this many times as long as the look before it, so that a long outbox costs a tenth of one core.
+/// The delay is at least this multiple of the last scan's duration, capping scans at about a tenth of a core.
 const SCAN_DELAY_FACTOR: u32 = 10;
-/// Longest time without a look: rests end, and retries fall due.
+/// Maximum wait between scans when nothing happens, since backoffs expire and retries become due without a write.
 const IDLE_SCAN_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What webhooks are sent with.
+/// Webhook delivery settings.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Folder of secret files; without one no target can be sent to.
+    /// Directory of the targets' secret files. Without it, every delivery fails.
     pub secrets_folder: Option<PathBuf>,
-    /// Which addresses are connected to.
+    /// Restricts the addresses that webhooks may connect to.
     pub addresses: AddressRules,
-    /// PEM file with the CAs that vouch for receivers; none for the system's.
+    /// PEM file of the CAs trusted for receivers. `None` uses the system roots.
     pub ca_file: Option<PathBuf>,
-    /// Origin of the console, for links in messages to people.
+    /// Origin of the web console, for links in Slack and Teams messages.
     pub console_url: Option<String>,
 }
 
-/// The sender of one node; idle while another node leads. Cheap to clone.
+/// The webhook delivery task. Idle unless this node is the leader. Cheap to clone.
 #[derive(Clone)]
 pub struct WebhookDispatcher {
     inner: Arc<Inner>,
@@ -70,11 +74,11 @@ struct Inner {
     metrics: Metrics,
 }
 
-/// Why there is nothing to send.
+/// An error preparing a webhook message, before anything is sent.
 enum PrepareError {
-    /// This is the result of the attempt.
+    /// Recorded as a failed attempt.
     Failed(FailureCause),
-    /// The state cannot be read: there is no result.
+    /// The state could not be read. No attempt is recorded.
     Outbox(OutboxError),
 }
 
@@ -85,15 +89,15 @@ impl From<OutboxError> for PrepareError {
 }
 
 impl WebhookDispatcher {
-    /// A sender for `outbox`.
+    /// Creates a dispatcher that uses no egress proxy.
     ///
     /// # Errors
-    /// The CA file cannot be used.
+    /// Fails if the CA file cannot be loaded.
     pub fn new(options: Options, outbox: Outbox, metrics: Metrics) -> Result<Self, TlsError> {
         Self::with_proxy(options, None, outbox, metrics)
     }
 
-    /// As [`Self::new`]; public receivers are reached through `proxy`.
+    /// Like [`Self::new`], but connects to public receivers through `proxy`.
     pub fn with_proxy(
         options: Options,
         proxy: Option<EgressProxy>,
@@ -111,7 +115,8 @@ impl WebhookDispatcher {
         Ok(Self { inner: Arc::new(inner) })
     }
 
-    /// Sends while `leads` says so, until `stop`; what is under way when leadership is lost is dropped at once.
+    /// Delivers webhooks while this node is the leader, until `stop` is cancelled. Losing leadership aborts all
+    /// attempts in flight.
     pub async fn run(self, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         loop {
             tokio::select! {
@@ -127,7 +132,7 @@ impl WebhookDispatcher {
         }
     }
 
-    /// Never ends by itself.
+    /// Runs until the future is dropped.
     async fn send_while_leading(&self) {
         self.inner.outbox.catch_up().await;
         let mut applied = self.inner.outbox.watch_applied();
@@ -170,7 +175,7 @@ impl WebhookDispatcher {
         scheduler.start(pending.due(now()), instant)
     }
 
-    /// Makes one attempt and writes its result; false if the target needs a rest, or nothing was written.
+    /// Makes one attempt and records its result. Returns `false` if the target should back off or recording failed.
     async fn attempt(self, delivery: Delivery) -> bool {
         let result = match self.send(&delivery).await {
             Ok(result) => result,
@@ -187,7 +192,7 @@ impl WebhookDispatcher {
         self.inner.metrics.webhook_attempt(result);
         tracing::debug!(delivery = delivery.id, %result, "webhook attempt");
         match self.inner.outbox.record(&delivery, result).await {
-            // Nobody has to recover where there is no target any more: the rest of its deliveries go one after the other.
+            // A removed target needs no backoff, so its remaining deliveries drain without delay.
             Ok(()) => matches!(
                 result,
                 DeliveryResult::Delivered { .. }
@@ -244,7 +249,7 @@ impl WebhookDispatcher {
     }
 }
 
-/// One attempt has ended; one that panicked counts as failed.
+/// Reports a finished attempt to the scheduler. A panic counts as a failure.
 fn record_finished_attempt(
     finished: Result<(Id, bool), JoinError>,
     targets: &mut HashMap<Id, Target>,

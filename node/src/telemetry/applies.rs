@@ -1,5 +1,5 @@
-//! When entries were applied here: the store says it while it applies, and whoever proposed an entry asks for it, to know
-//! how long the commit took and to draw its spans.
+//! Records when each log entry was applied on this node. The store reports the timings, and the write path looks them
+//! up to measure commit latency and emit trace spans.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -14,21 +14,20 @@ use super::metrics::{Metrics, command_name};
 use super::spans::Span;
 pub use crate::compat::telemetry_applies::*;
 
-/// How many entries are remembered: as many as can wait for their commit at once.
+/// Size of the ring buffer, equal to the maximum number of writes waiting to commit.
 const CAPACITY: usize = 4096;
 
-/// When one entry was applied.
 #[derive(Clone, Copy, Debug)]
 struct EntryTiming {
     index: u64,
     started: Instant,
-    /// When it was written and visible; until then when the rules had decided.
+    /// When the entry was written and became visible. Until then, when its state transition was computed.
     ended: Instant,
-    /// Audit events that it made.
+    /// Number of audit events that the entry produced.
     events: u32,
 }
 
-/// The newest entries that were applied here. Cheap to clone.
+/// Apply timings of the most recent log entries. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ApplyTimings {
     state: Arc<Mutex<State>>,
@@ -37,9 +36,9 @@ pub struct ApplyTimings {
 
 #[derive(Default)]
 struct State {
-    /// A ring by index.
+    /// Ring buffer keyed by log index modulo `CAPACITY`.
     timings: Vec<Option<EntryTiming>>,
-    /// Entries that are decided and not written.
+    /// Indexes of the entries that have been evaluated but not yet written.
     unwritten: Vec<u64>,
 }
 
@@ -48,7 +47,6 @@ fn slot(index: u64) -> usize {
 }
 
 impl ApplyTimings {
-    /// Nothing is remembered yet; what is seen is counted in `metrics`.
     pub fn new(metrics: Metrics) -> Self {
         Self {
             state: Arc::default(),
@@ -56,7 +54,7 @@ impl ApplyTimings {
         }
     }
 
-    /// For the store's observer.
+    /// Records one step of applying entries. Called by the store's apply observer.
     pub fn observe(&self, step: ApplyStep<'_>) {
         let now = Instant::now();
         match step {
@@ -94,7 +92,7 @@ impl ApplyTimings {
         count
     }
 
-    /// The entry `index` was offered at `offered` and has been answered: draws its spans below `parent`.
+    /// Records the commit latency of entry `index`, proposed at `proposed_at`, and emits its spans under `parent`.
     pub(crate) fn record_completion(&self, index: u64, proposed_at: Instant, parent: &Span) {
         let Some(timing) = self.state.lock().find(index) else {
             return;

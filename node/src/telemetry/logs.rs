@@ -1,5 +1,5 @@
-//! Logs: one event a line on standard error, filtered by `CONFMAN_LOG` (default `info`). Lines written while a request is
-//! worked on carry its trace id and its correlation id.
+//! Logging to stderr, one event per line, filtered by `CONFMAN_LOG` (default `info`). Lines logged while handling a
+//! request include its trace ID and correlation ID.
 
 use std::fmt;
 use std::io::IsTerminal as _;
@@ -16,14 +16,14 @@ use tracing_subscriber::registry::LookupSpan;
 use super::trace::Trace;
 
 const FILTER_ENV_VAR: &str = "CONFMAN_LOG";
-/// openraft warns of every single heartbeat that a dead peer misses; the network layer logs the change instead. Whoever wants
-/// to see them names it.
+/// openraft warns about every heartbeat that a dead peer misses, whereas the network layer logs only the change. An
+/// explicit `openraft` directive in `CONFMAN_LOG` overrides this.
 const BASE_DIRECTIVES: &str = "openraft=error";
-/// Keys that every line may have; a field of the same name is left out.
+/// Keys added to lines logged within a request. They replace event fields of the same name.
 const TRACE_ID: &str = "trace_id";
 const CORRELATION_ID: &str = "correlation_id";
 
-/// Form of the log.
+/// Log output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
     /// One JSON object per line.
@@ -32,10 +32,10 @@ pub enum LogFormat {
     Text,
 }
 
-/// Begins to log. Without a format people at a terminal get text, machines get JSON.
+/// Installs the global log subscriber. The default format is text on a terminal and JSON otherwise.
 ///
 /// # Errors
-/// `CONFMAN_LOG` says nothing that can be understood.
+/// Fails if `CONFMAN_LOG` is not a valid filter.
 pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
     let filter = parse_filter(&std::env::var(FILTER_ENV_VAR).unwrap_or_default())?;
     let terminal = std::io::stderr().is_terminal();
@@ -44,7 +44,7 @@ pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
         .with_ansi(terminal)
         .with_writer(std::io::stderr);
     let format = format.unwrap_or(if terminal { LogFormat::Text } else { LogFormat::Json });
-    // A second call, in a test, keeps the first one's settings.
+    // If a subscriber is already installed, as happens in tests, it stays in place.
     let _ = match format {
         LogFormat::Json => builder.event_format(JsonFormatter).try_init(),
         LogFormat::Text => builder.event_format(TextFormatter(Format::default())).try_init(),
@@ -61,10 +61,10 @@ fn parse_filter(directives: &str) -> anyhow::Result<EnvFilter> {
     })
 }
 
-/// One JSON object a line, with the names and the order that the usual formatter gives, as the operator logs.
+/// Formats each event as one JSON object, with the same field names and order as the operator's logs.
 struct JsonFormatter;
 
-/// People read lines like these too: when, how bad and what come first.
+/// Timestamp, level and message come first so that the line is easy to read.
 #[derive(serde::Serialize)]
 struct JsonLine {
     timestamp: String,
@@ -104,7 +104,7 @@ where
     }
 }
 
-/// The fields of an event.
+/// Collects an event's fields into a JSON map.
 struct FieldVisitor(Map<String, Value>);
 
 impl FieldVisitor {
@@ -143,7 +143,7 @@ impl Visit for FieldVisitor {
     }
 }
 
-/// The usual lines, with the ids of the request at the end.
+/// The default text format, with the request's trace and correlation IDs appended.
 struct TextFormatter(Format);
 
 impl<S, N> FormatEvent<S, N> for TextFormatter

@@ -1,7 +1,7 @@
-//! Metrics of one node, all with bounded labels: never a key, path, principal or error text.
+//! The node's Prometheus metrics. Labels have bounded cardinality: never a key, path, principal or error text.
 //!
-//! One file an area; each has a struct that registers its metrics when it is made, methods for whoever counts, and `sample`
-//! for what is looked up just before each exposition. A new area is a file and a line in `Inner`.
+//! Each submodule covers one area, with a struct that registers its metrics, `Metrics` methods that update them, and a
+//! `sample` method for gauges that are read at scrape time. To add an area, add a module and a field to `Inner`.
 
 mod backup;
 mod http;
@@ -24,12 +24,12 @@ use self::register::RegistryBuilder;
 pub use self::writes::command_name;
 pub use crate::compat::telemetry_metrics::*;
 
-/// Content type of the exposition.
+/// Content type of the `/metrics` response.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
-/// What the gauges are set from, collected by the caller for each scrape.
+/// Inputs for the gauges that are read at scrape time, collected by the caller.
 pub(crate) struct ScrapeInputs<'a> {
     pub(crate) raft: &'a Raft,
     pub(crate) state: &'a StateReader,
@@ -44,7 +44,7 @@ pub(crate) struct ScrapeInputs<'a> {
     pub(crate) api_keys: usize,
 }
 
-/// Counters and gauges of a node. Cheap to clone.
+/// A handle to all of the node's metrics. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
     inner: Arc<Inner>,
@@ -95,28 +95,28 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Replicas were found to differ, without a majority for one of them.
+    /// Counts a consistency check that found divergence with no quorum for any one state.
     pub(crate) fn record_disputed_comparison(&self) {
         self.inner.raft.disputed_comparisons.inc();
     }
 
-    /// Every metric, for the docs.
+    /// Describes every metric, for the generated reference page.
     pub fn rows(&self) -> &[MetricDescription] {
         &self.inner.rows
     }
 
-    /// The table of every metric as Markdown.
+    /// Renders the metrics reference as a Markdown table.
     pub fn table(&self) -> String {
         register::markdown(&self.inner.rows)
     }
 
-    /// What was counted and set until now, without the gauges that are looked up for each exposition.
+    /// Renders the current values without refreshing the scrape-time gauges.
     #[cfg(test)]
     pub(crate) fn render_recorded(&self) -> String {
         encode(&self.inner.registry).expect("writing to a string does not fail")
     }
 
-    /// The exposition, with gauges set from `sample`.
+    /// Refreshes the scrape-time gauges from `sample` and renders all metrics as `OpenMetrics` text.
     pub(crate) fn render(&self, sample: &ScrapeInputs<'_>) -> Result<String, std::fmt::Error> {
         self.inner.http.sample(sample);
         self.inner.writes.sample(sample.writes_in_flight);

@@ -1,5 +1,5 @@
-//! Spans by OpenTelemetry, sent in the background to an OTLP receiver over gRPC; nothing at all unless the standard variable
-//! `OTEL_EXPORTER_OTLP_ENDPOINT` (or `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT`) is set. A full queue drops spans, never requests.
+//! OpenTelemetry spans, exported in the background over OTLP/gRPC. Tracing is off unless `OTEL_EXPORTER_OTLP_ENDPOINT`
+//! or `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is set. A full queue drops spans and never blocks requests.
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime};
@@ -18,31 +18,30 @@ use tonic::transport::ClientTlsConfig;
 const ENDPOINT_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 const PROTOCOL_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"];
 const SERVICE_NAME: &str = "confman-node";
-/// Longest wait for the last spans when the node stops.
+/// Maximum wait for the remaining spans to be exported at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 
-/// Why spans cannot be exported.
+/// An error setting up span export.
 #[derive(Debug, thiserror::Error)]
 pub enum SpansError {
-    /// Another protocol is asked for.
+    /// An OTLP protocol other than gRPC is configured.
     #[error("{variable} is {value:?}; only grpc is supported")]
     Protocol {
-        /// The variable.
+        /// Name of the environment variable.
         variable: &'static str,
-        /// What it says.
         value: String,
     },
-    /// The settings make no sense to the exporter.
+    /// The exporter rejected its configuration.
     #[error("the exporter cannot be set up")]
     Exporter(#[from] opentelemetry_otlp::ExporterBuildError),
 }
 
-/// Sends what is left when it is stopped.
+/// Handle for flushing the remaining spans at shutdown.
 pub struct Exporter(Option<SdkTracerProvider>);
 
-/// Begins to export spans if the environment says where to. To be called once, on the runtime that stays.
+/// Starts exporting spans if an OTLP endpoint is configured. Call once, on the runtime that lives until shutdown.
 pub fn start(instance: &str) -> Result<Exporter, SpansError> {
     let Some(endpoint) = endpoint() else {
         return Ok(Exporter(None));
@@ -72,13 +71,13 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
         .with_batch_exporter(exporter)
         .with_resource(resource.build())
         .build();
-    // A second node in one process, in a test, shares the first one's.
+    // When tests run several nodes in one process, all share the first tracer.
     drop(TRACER.set(provider.tracer(SERVICE_NAME)));
     tracing::info!("spans are exported");
     Ok(Exporter(Some(provider)))
 }
 
-/// Where to; none if spans are off.
+/// Returns the OTLP endpoint, or `None` if tracing is off.
 fn endpoint() -> Option<String> {
     let disabled = env_var("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
         || env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
@@ -90,7 +89,7 @@ fn env_var(variable: &str) -> Option<String> {
 }
 
 impl Exporter {
-    /// Sends what is left, for a short while. Blocking.
+    /// Flushes the remaining spans, blocking for at most `SHUTDOWN_TIMEOUT`.
     pub fn stop(self) {
         if let Some(provider) = self.0
             && let Err(error) = provider.shutdown_with_timeout(SHUTDOWN_TIMEOUT)
@@ -100,23 +99,23 @@ impl Exporter {
     }
 }
 
-/// The ids of a span, as they travel.
+/// The identifiers propagated in a `traceparent` header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TraceIds {
-    /// Of the whole trace; not zero.
+    /// The trace ID; never zero.
     pub trace: u128,
-    /// Of the span; not zero.
+    /// The span ID; never zero.
     pub span: u64,
-    /// Bit 0: sampled.
+    /// Trace flags; bit 0 means sampled.
     pub flags: u8,
 }
 
-/// A span in the making; it ends when its last clone is dropped. Does nothing while spans are off.
+/// An open span, which ends when its last clone is dropped. A no-op while tracing is off.
 #[derive(Clone, Default)]
 pub struct Span(Option<Context>);
 
 impl Span {
-    /// A span for something that somebody else asked for; `parent` is theirs.
+    /// Starts a server span for an incoming request. `parent` is the caller's span, if any.
     pub fn server(
         name: impl FnOnce() -> String,
         parent: Option<TraceIds>,
@@ -136,7 +135,7 @@ impl Span {
         Self::begin(builder.with_attributes(attributes), &parent)
     }
 
-    /// A part of this span that begins now.
+    /// Starts a child span.
     #[must_use]
     pub fn child(&self, name: &'static str, kind: SpanKind) -> Self {
         match &self.0 {
@@ -145,7 +144,7 @@ impl Span {
         }
     }
 
-    /// A part of this span that is over: it went from the first to the second time.
+    /// Records a child span that has already finished, lasting from `from` to `to`.
     pub fn record_child(
         &self,
         name: &'static str,
@@ -169,12 +168,12 @@ impl Span {
         Self(tracer.map(|tracer| Context::new().with_span(tracer.build_with_context(builder, parent))))
     }
 
-    /// True if what it is told goes anywhere.
+    /// Whether the span is recorded, so that computing its attributes is worthwhile.
     pub fn is_recording(&self) -> bool {
         self.0.as_ref().is_some_and(|context| context.span().is_recording())
     }
 
-    /// Its ids; none while spans are off.
+    /// Returns `None` while tracing is off.
     pub fn ids(&self) -> Option<TraceIds> {
         let context = self.0.as_ref()?;
         let span = context.span();
@@ -186,14 +185,14 @@ impl Span {
         })
     }
 
-    /// Adds to what it says.
+    /// Sets a span attribute.
     pub fn set(&self, key: &'static str, value: impl Into<Value>) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new(key, value));
         }
     }
 
-    /// It went wrong. `what` is a fixed word, never a text with a value in it.
+    /// Marks the span as failed. `error_type` is a fixed string, so that it cannot contain a config value.
     pub fn fail(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", error_type));
@@ -202,7 +201,7 @@ impl Span {
     }
 }
 
-/// The wall clock at `instant`, which is not long ago.
+/// Converts a recent `Instant` to wall-clock time.
 fn to_system_time(instant: Instant) -> SystemTime {
     let now = SystemTime::now();
     now.checked_sub(instant.elapsed()).unwrap_or(now)

@@ -1,5 +1,7 @@
-//! Trace context of a request (W3C Trace Context), its correlation id and its span, in and out. Whatever runs inside of
-//! [`Trace::scope`] finds them as [`Trace::current`]: log lines carry the ids, parts of the work become parts of the span.
+//! Per-request trace context: reads and writes the W3C `traceparent` and `X-Correlation-Id` headers.
+//!
+//! Code running inside [`Trace::scope`] gets the context from [`Trace::current`], to tag log lines and create child
+//! spans.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -15,17 +17,17 @@ tokio::task_local! {
     static CURRENT: Trace;
 }
 
-/// The ids of one request.
+/// The trace ID, correlation ID and span of one request.
 #[derive(Clone)]
 pub struct Trace {
-    /// Text of `ids`: `00-TRACE-SPAN-FLAGS` with the span of this node.
+    /// The `traceparent` header value, `00-TRACE-SPAN-FLAGS`, with this node's span ID.
     traceparent: String,
     correlation_id: Option<HeaderValue>,
     span: Span,
 }
 
 impl Trace {
-    /// Continues the caller's trace, or begins one. `route` is a pattern, never a path.
+    /// Continues the caller's trace or starts a new one. `route` is a route pattern, never a concrete path.
     pub fn from_headers(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
         let caller_ids = headers.get(TRACEPARENT).and_then(|value| parse(value.to_str().ok()?));
         let correlation_id = headers
@@ -53,38 +55,37 @@ impl Trace {
         }
     }
 
-    /// The request that this task works on; none outside of one.
+    /// Returns the current task's trace, or `None` outside a request.
     pub fn current() -> Option<Self> {
         CURRENT.try_with(Self::clone).ok()
     }
 
-    /// The span of the request that this task works on; one that does nothing outside of a request.
+    /// Returns the current request's span, or a no-op span outside a request.
     pub fn current_span() -> Span {
         CURRENT.try_with(|trace| trace.span.clone()).unwrap_or_default()
     }
 
-    /// Runs `work` as a part of this request.
+    /// Runs `work` with this as the current trace.
     pub async fn scope<T>(self, work: impl Future<Output = T>) -> T {
         CURRENT.scope(self, work).await
     }
 
-    /// 32 hex digits.
+    /// The trace ID, as 32 hex digits.
     pub fn id(&self) -> &str {
         &self.traceparent[3..35]
     }
 
-    /// What the caller calls it; the trace id if it does not say.
+    /// The caller's `X-Correlation-Id`, or the trace ID if the caller sent none.
     pub fn correlation_id(&self) -> &str {
         let given = self.correlation_id.as_ref().and_then(|value| value.to_str().ok());
         given.unwrap_or_else(|| self.id())
     }
 
-    /// Its span.
     pub fn span(&self) -> &Span {
         &self.span
     }
 
-    /// Adds `traceparent` and `X-Correlation-Id` to an answer.
+    /// Adds `traceparent` and `X-Correlation-Id` to the response headers.
     pub fn add_response_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
             headers.insert(CORRELATION_ID, value);
@@ -95,12 +96,12 @@ impl Trace {
     }
 }
 
-/// `00-TRACE-SPAN-FLAGS`, as it goes to another node.
+/// Formats `ids` as a `traceparent` value: `00-TRACE-SPAN-FLAGS`.
 pub fn traceparent(ids: TraceIds) -> String {
     format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
 }
 
-/// Reads `00-TRACE-SPAN-FLAGS`; none for anything else, which is then ignored as the standard says.
+/// Parses a `traceparent` value. Returns `None` if it is malformed, since the standard says to ignore it.
 pub fn parse(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
@@ -116,7 +117,7 @@ pub fn parse(text: &str) -> Option<TraceIds> {
     let ids = TraceIds {
         trace: u128::from_str_radix(trace, 16).ok()?,
         span: u64::from_str_radix(span, 16).ok()?,
-        // Of the flags only "sampled" has a meaning that this version knows.
+        // This version defines only the "sampled" flag.
         flags: u8::from_str_radix(flags, 16).ok()? & 1,
     };
     (ids.trace != 0 && ids.span != 0).then_some(ids)
@@ -128,13 +129,14 @@ fn is_valid_correlation_id(value: &HeaderValue) -> bool {
         && value.as_bytes().iter().all(u8::is_ascii_graphic)
 }
 
-/// Unique in this process and, by its random start, very likely everywhere. Ids are no secrets, so no system call each.
+/// Returns an ID that is unique in this process and, thanks to a random seed, very likely globally. IDs are not secret,
+/// so a PRNG avoids a system call for each.
 fn next_random() -> u64 {
     static STATE: AtomicU64 = AtomicU64::new(0);
     const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
     if STATE.load(Ordering::Relaxed) == 0 {
         let mut seed = [0; 8];
-        // Without randomness ids are merely less unique.
+        // If seeding fails, IDs are merely more likely to collide across processes.
         let _ = getrandom::fill(&mut seed);
         let seed = u64::from_le_bytes(seed) | 1;
         let _ = STATE.compare_exchange(0, seed, Ordering::Relaxed, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! Who is told how applying goes, for latencies and traces. It only looks on: nothing it does changes the state.
+//! A hook that observes the state machine as it applies entries, for metrics and traces. It cannot change the state.
 
 use std::sync::OnceLock;
 use std::time::Instant;
@@ -7,37 +7,36 @@ use confman_core::apply::Transition;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 
-/// One step of applying committed entries.
+/// An event reported to the [`ApplyObserver`].
 #[derive(Clone, Copy, Debug)]
 pub enum ApplyStep<'a> {
-    /// The rules have decided on one command; nothing of it is written yet.
+    /// The rules have evaluated one command. Its changes are not written yet.
     Decided {
-        /// Where its entry stands.
+        /// Position of the command's log entry.
         position: LogPosition,
-        /// The command.
         command: &'a Command,
-        /// What they decided.
+        /// The verdict and the resulting changes.
         applied: &'a Transition,
-        /// When they began.
+        /// When the evaluation started.
         started: Instant,
     },
-    /// A batch with every command decided since the last batch is written and visible. Nobody was answered yet.
+    /// All commands evaluated since the previous batch are written and visible. No proposer has been notified yet.
     Written {
-        /// When the first of its entries was begun.
+        /// When the batch's first entry started to be applied.
         started: Instant,
     },
 }
 
-/// Called on the thread that applies, so it must be quick and must not block.
+/// A callback that runs on the applying thread, so it must be quick and must not block.
 pub type ApplyObserver = Box<dyn Fn(ApplyStep<'_>) + Send + Sync>;
 
-/// At most one observer, given once.
+/// Holds the observer, which can be set once.
 #[derive(Default)]
 pub(crate) struct ObserverSlot(OnceLock<ApplyObserver>);
 
 impl ObserverSlot {
     pub(crate) fn set(&self, observer: ApplyObserver) {
-        // The first one stays.
+        // If an observer is already set, it stays.
         drop(self.0.set(observer));
     }
 

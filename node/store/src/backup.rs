@@ -1,6 +1,7 @@
-//! What a backup holds: a snapshot, unless there was none yet, and the log entries after it; and how both become files and come back from them.
+//! Collects the contents of a backup: the newest snapshot, if any, and a file of the log entries applied after it. Also
+//! reads that file back.
 //!
-//! The state can be rebuilt as of any entry between the two ends.
+//! The state can be rebuilt as of any entry from the snapshot to the end of the file.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read};
@@ -14,31 +15,31 @@ use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
 use crate::state::SharedState;
 
-/// Most bytes of one entry in a file: more than any proposal has.
+/// Size limit for one entry in the file; larger than any valid proposal.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;
 
-/// Gathers what a backup holds. Cheap to clone.
+/// Produces backups from an open store. Cheap to clone.
 #[derive(Clone)]
 pub struct BackupSource {
     state: Arc<SharedState>,
     log: LogStore,
 }
 
-/// What a backup holds besides the file of log entries. The files of the snapshot stay as long as this lives.
+/// The snapshot and end position of a backup. The snapshot's files are not deleted while this value is alive.
 pub struct BackupContents {
-    /// The newest snapshot; none before the first, and then the log is whole.
+    /// The newest snapshot. `None` if there is none yet, in which case the entry file holds the whole log.
     pub snapshot: Option<SnapshotDir>,
-    /// The last applied entry.
+    /// The last entry in the backup.
     pub last: LogId,
 }
 
-/// Why nothing can be backed up, or a backup cannot be read.
+/// An error while creating or reading a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// Nothing was ever applied.
+    /// No entry has been applied yet.
     #[error("the state of this node is empty")]
     Empty,
-    /// The snapshot.
+    /// The snapshot could not be built or read.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
     /// The log cannot be read.
@@ -50,9 +51,8 @@ pub enum BackupError {
     /// An entry cannot be decoded.
     #[error("failed to decode the log entry after index {after}")]
     Entry {
-        /// The entry before it; 0 before the first.
+        /// Index of the preceding entry, or 0 for the first.
         after: u64,
-        /// What is wrong with it.
         #[source]
         source: CodecError,
     },
@@ -63,17 +63,17 @@ impl BackupSource {
         Self { state, log }
     }
 
-    /// The newest snapshot; every entry that was applied after it is written to a new file at `log`, in order. Blocking.
+    /// Returns the newest snapshot, and writes every entry applied after it to a new file at `log`. Blocking.
     ///
     /// # Errors
-    /// If the state is empty, or something cannot be read or written.
+    /// If the state is empty, or on an I/O error.
     pub fn gather(&self, log: &Path) -> Result<BackupContents, BackupError> {
         let last = self.state.visible().applied.last_applied.ok_or(BackupError::Empty)?;
         let snapshot = self.state.snapshot.lock().clone();
         let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
             Ok(()) => return Ok(BackupContents { snapshot, last }),
-            // A newer snapshot was made meanwhile, and what lies before it was purged.
+            // A newer snapshot was built in the meantime and the entries before it were purged. Start over.
             Err(BackupError::Log(_)) => {}
             Err(error) => return Err(error),
         }
@@ -86,7 +86,8 @@ impl BackupSource {
         })
     }
 
-    /// Writes the entries after `snapshot` up to `last` to a new file: a length (u32, little-endian) before each record.
+    /// Writes the entries after `snapshot`, up to `last`, to a new file. Each is prefixed with its length (`u32`,
+    /// little-endian).
     fn write_entries(&self, path: &Path, snapshot: Option<&SnapshotDir>, last: LogId) -> Result<(), BackupError> {
         let mut file = BufWriter::new(File::create(path).map_err(BackupError::File)?);
         let mut next = last_log_id_of(snapshot).map_or(0, |covered| covered.index + 1);
@@ -103,7 +104,6 @@ impl BackupSource {
     }
 }
 
-/// The last entry in `snapshot`.
 fn last_log_id_of(snapshot: Option<&SnapshotDir>) -> Option<LogId> {
     snapshot.and_then(|snapshot| snapshot.manifest().meta.last_log_id)
 }
@@ -115,10 +115,10 @@ fn write_entry(file: &mut impl io::Write, entry: &Entry) -> io::Result<()> {
     file.write_all(&bytes)
 }
 
-/// The entries in the file at `path`, as [`BackupSource::gather`] wrote them.
+/// Reads the entries from a file written by [`BackupSource::gather`].
 ///
 /// # Errors
-/// Each item says what is wrong with the file; the first error is the last item.
+/// If the file cannot be opened. A read or decode error is yielded as the iterator's last item.
 pub fn read_entries(path: &Path) -> Result<impl Iterator<Item = Result<Entry, BackupError>> + use<>, BackupError> {
     let mut remaining = fs::metadata(path).map_err(BackupError::File)?.len();
     let mut file = BufReader::new(File::open(path).map_err(BackupError::File)?);
@@ -139,7 +139,7 @@ pub fn read_entries(path: &Path) -> Result<impl Iterator<Item = Result<Entry, Ba
     }))
 }
 
-/// The next entry, and how many bytes it took.
+/// Reads the next entry, and returns it with the number of bytes consumed.
 fn read_entry(file: &mut impl Read, after: u64) -> Result<(Entry, u64), BackupError> {
     let mut length = [0; 4];
     file.read_exact(&mut length).map_err(BackupError::File)?;

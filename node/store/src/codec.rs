@@ -1,16 +1,16 @@
-//! Our own binary format for the disk and for peers: protobuf in a checked envelope.
+//! The binary format for disk and peer traffic: a protobuf message in a checksummed envelope.
 //!
 //! | offset | bytes | field |
 //! |---|---|---|
-//! | 0 | 1 | format of the envelope, [`FORMAT`] |
+//! | 0 | 1 | envelope format, [`FORMAT`] |
 //! | 1 | 2 | [`Kind`], little-endian |
-//! | 3 | 2 | lowest cluster version that may read it, little-endian |
-//! | 5 | 4 | CRC-32C of the five bytes before and of the body, little-endian |
-//! | 9 | … | body: one message of the schemas in `proto/` |
+//! | 3 | 2 | lowest cluster version that may read the record, little-endian |
+//! | 5 | 4 | CRC-32C of the first five bytes and the body, little-endian |
+//! | 9 | … | body: one message defined in `proto/` |
 //!
-//! Tags and kinds are never reused. A field that an older binary must not miss raises the record's cluster version.
-//! Openraft's types never reach the disk. The JSON of the domain does where it is hashed or written by people anyway: see
-//! `codec/document.rs`.
+//! Field tags and kinds are never reused. A field that an older binary must not ignore raises the record's cluster
+//! version. openraft's types are never serialized directly. Domain types that are hashed or written by users as JSON
+//! are stored as JSON; see `codec/document.rs`.
 
 use bytes::{Buf, Bytes};
 use prost::Message;
@@ -47,26 +47,26 @@ pub use publish_request::AppliedSpec;
 pub use raft::FloorRecord;
 pub use rows::Revision;
 
-/// Format of the envelope that this binary writes, and the only one it reads.
+/// The envelope format that this binary writes, and the only one that it reads.
 pub const FORMAT: u8 = 1;
 /// Highest cluster version that this binary understands.
 pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") { 4 } else { 3 };
-/// Bytes before the body.
+/// Size of the envelope header.
 pub const HEADER_BYTES: usize = 9;
 
-/// What a record is. Numbers are never reused.
+/// The type tag in a record's envelope. Numbers are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
 pub enum Kind {
-    /// A [`confman_core::proposal::Proposal`], inside a log entry or on its way to the leader.
+    /// A [`confman_core::proposal::Proposal`], in a log entry or being forwarded to the leader.
     Proposal = 1,
     /// One entry of the Raft log.
     LogEntry = 2,
-    /// What this node voted for.
+    /// This node's Raft vote.
     Vote = 3,
-    /// A log id: last purged, last committed.
+    /// A log ID, such as the last purged or last committed one.
     LogId = 4,
-    /// Last applied log id and membership of the state.
+    /// The state's last applied log ID and membership.
     Applied = 5,
     /// [`confman_core::cluster::ClusterRecord`].
     ClusterRecord = 16,
@@ -76,7 +76,7 @@ pub enum Kind {
     NonceUse = 18,
     /// [`confman_core::namespace::ConfigNamespace`].
     ConfigNamespace = 19,
-    /// The path that an object claims.
+    /// The config namespace path that a `ConfigNamespace` object claims.
     ClaimedPath = 20,
     /// [`confman_core::entry::ConfigEntry`].
     ConfigEntry = 21,
@@ -90,7 +90,7 @@ pub enum Kind {
     AuditEvent = 25,
     /// [`confman_core::audit::AuditHead`].
     AuditHead = 26,
-    /// The request that published a spec of an object.
+    /// The request that published a given spec of a Kubernetes object.
     AppliedSpec = 27,
     /// [`confman_core::entry::Draft`].
     Draft = 28,
@@ -98,7 +98,7 @@ pub enum Kind {
     StoredSchema = 29,
     /// [`confman_core::api_key::ApiKeyRecord`].
     ApiKeyRecord = 30,
-    /// A number that only grows.
+    /// A monotonically increasing revision number.
     Revision = 31,
     /// [`confman_core::webhook::Delivery`].
     Delivery = 40,
@@ -106,119 +106,103 @@ pub enum Kind {
     TargetHealth = 41,
     /// [`confman_core::idempotency::IdempotencyRecord`].
     IdempotencyRecord = 42,
-    /// List of the files of a snapshot.
+    /// The manifest that lists a snapshot's files.
     SnapshotManifest = 32,
     /// Identity of a node.
     Identity = 33,
-    /// What a node has acknowledged at least.
+    /// The durability floor: a lower bound on the entries and vote that this node has acknowledged.
     Floor = 34,
-    /// Peer: entries to append.
+    /// Peer message: a request to append entries.
     AppendRequest = 64,
-    /// Peer: answer to one append of a stream.
+    /// Peer message: the response to one append on a stream.
     AppendResult = 65,
-    /// Peer: vote request.
+    /// Peer message: a vote request.
     VoteRequest = 66,
-    /// Peer: vote response.
+    /// Peer message: a vote response.
     VoteResponse = 67,
-    /// Peer: request to take over the leadership.
+    /// Peer message: a request to take over leadership.
     TransferRequest = 68,
-    /// Peer: a piece of a snapshot's file.
+    /// Peer message: a chunk of a snapshot file.
     SnapshotChunk = 69,
-    /// Peer: answer to a forwarded proposal.
+    /// Peer message: the result of a forwarded proposal.
     Answer = 70,
-    /// Peer: answer to an append outside of a stream.
+    /// Peer message: the response to an append outside a stream.
     AppendResponse = 71,
 }
 
-/// Why bytes could not be decoded. Each of these stops the node when it comes from its disk or its log.
+/// An error while decoding a record. Fatal to the node if the record came from its own disk or log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
-    /// Shorter than an envelope.
+    /// The record is shorter than the envelope header.
     #[error("a record of {actual} bytes is shorter than its envelope of {HEADER_BYTES} bytes; it is damaged")]
-    Truncated {
-        /// How many bytes there are.
-        actual: usize,
-    },
-    /// Written by a binary with another envelope.
+    Truncated { actual: usize },
+    /// The envelope has a format that this binary does not support.
     #[error(
         "the record has envelope format {found}, this binary supports format {FORMAT}; run the Confman version that \
          wrote it, or a newer one"
     )]
-    UnknownFormat {
-        /// The format found.
-        found: u8,
-    },
+    UnknownFormat { found: u8 },
     /// Checksum mismatch.
     #[error("the checksum of the {expected:?} record does not match; its bytes are damaged")]
     Damaged {
-        /// What was to be read.
+        /// The kind of record that was being read.
         expected: Kind,
     },
-    /// Another kind than expected: a newer binary wrote it, or it is in the wrong place.
+    /// The record is not of the expected kind: a newer binary wrote it, or it is stored under the wrong key.
     #[error(
         "the record is of kind {found}, expected {expected:?}; if a newer Confman version wrote it, run that version"
     )]
     UnknownKind {
-        /// The kind found.
         found: u16,
-        /// What was to be read.
+        /// The kind of record that was being read.
         expected: Kind,
     },
-    /// The record is for a newer cluster version.
+    /// The record needs a newer cluster version than this binary supports.
     #[error(
         "the {kind:?} record needs cluster version {needed}, and this binary supports {SUPPORTED_CLUSTER_VERSION}: the \
          cluster was upgraded, and members cannot be downgraded. Run the same Confman version as the other members"
     )]
     NewerClusterVersion {
-        /// The kind.
         kind: Kind,
-        /// The version it needs.
+        /// The cluster version that the record needs.
         needed: u16,
     },
     /// A variant or command number that this binary does not know.
     #[error("{what} {found} is unknown to this binary; run the same Confman version as the other members")]
     UnknownVariant {
-        /// What was to be read.
+        /// The name of the enum that was being read.
         what: &'static str,
-        /// The number found.
+        /// The unknown number.
         found: u32,
     },
-    /// The checksum holds, but the body is no such message.
+    /// The checksum matches, but the body is not a valid message of this kind.
     #[error("the body of the {kind:?} record is not a valid message: {detail}")]
     Malformed {
-        /// The kind.
         kind: Kind,
-        /// What the protobuf decoder says.
+        /// The decoder's error message.
         detail: String,
     },
-    /// A field is missing or its content is refused.
+    /// A required field is missing, or a field's value is invalid.
     #[error("field {field} is invalid: {detail}")]
-    Field {
-        /// Name of the field.
-        field: &'static str,
-        /// What is wrong with it.
-        detail: String,
-    },
+    Field { field: &'static str, detail: String },
 }
 
-/// Something with a place on disk or on the wire.
+/// A type that can be stored on disk or sent to peers in the envelope.
 pub trait Record: Sized {
-    /// Its kind.
+    /// The type tag written to the envelope.
     const KIND: Kind;
-    /// The protobuf message that carries it.
+    /// The protobuf message that represents the record.
     type Body: Message + Default;
 
-    /// The message.
     fn to_body(&self) -> Self::Body;
-    /// The record of a message.
     fn from_body(body: Self::Body) -> Result<Self, CodecError>;
-    /// Lowest cluster version that may read it.
+    /// The lowest cluster version that may read this record.
     fn min_cluster_version(&self) -> u16 {
         1
     }
 }
 
-/// Envelope and body of `record`.
+/// Encodes `record` with its envelope.
 pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     let body = record.to_body();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + body.encoded_len());
@@ -232,14 +216,14 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     bytes
 }
 
-/// The record in `bytes`; byte fields of it share them.
+/// Decodes a record. Its byte fields share the buffer of `bytes` instead of copying it.
 pub fn decode<R: Record>(mut bytes: Bytes) -> Result<R, CodecError> {
     check_envelope(R::KIND, &bytes)?;
     bytes.advance(HEADER_BYTES);
     decode_body(bytes)
 }
 
-/// The record in `bytes`, which are copied.
+/// Decodes a record, copying its byte fields.
 pub fn decode_slice<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
     check_envelope(R::KIND, bytes)?;
     decode_body(&bytes[HEADER_BYTES..])
@@ -253,7 +237,7 @@ fn decode_body<R: Record>(body: impl Buf) -> Result<R, CodecError> {
     R::from_body(body)
 }
 
-/// Checks everything but the body.
+/// Checks the format, checksum, kind and cluster version, without decoding the body.
 fn check_envelope(expected: Kind, bytes: &[u8]) -> Result<(), CodecError> {
     let [format, kind_low, kind_high, version_low, version_high, crc @ ..] = bytes else {
         return Err(CodecError::Truncated { actual: bytes.len() });

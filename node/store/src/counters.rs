@@ -1,11 +1,10 @@
-//! Counters that the log and the state update, and that [`crate::StoreStats`] reads.
+//! Counters that the log and the state update, and that [`crate::StoreStats`] exposes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
 
-/// What the writers count.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     pub(crate) synced_batches: AtomicU64,
@@ -13,13 +12,13 @@ pub(crate) struct Counters {
     pub(crate) flushed_entries: AtomicU64,
     pub(crate) queued_bytes: AtomicU64,
     pub(crate) tail_bytes: AtomicU64,
-    /// Bytes of entries in the log, ever growing while the process lives.
+    /// Total bytes of log entries. Only grows while the process runs; a purge does not reduce it.
     pub(crate) log_bytes: AtomicU64,
     /// `log_bytes` when the newest snapshot was made.
     pub(crate) log_bytes_at_snapshot: AtomicU64,
-    /// Index up to which the log is on the disk.
+    /// Highest log index that is synced to disk.
     pub(crate) durable_index: AtomicU64,
-    /// When the disk was given what it writes for the log now; none if that is nothing.
+    /// When the log's current disk write started, or `None` if none is in progress.
     pub(crate) write_started_at: Mutex<Option<Instant>>,
 }
 
@@ -32,7 +31,7 @@ impl Counters {
         counter.fetch_sub(amount as u64, Ordering::Relaxed);
     }
 
-    /// Does `write`, which writes for the log, and notes how long it takes.
+    /// Runs the log I/O `write` and records its start time, so that a hung disk can be detected.
     pub(crate) fn track_write<T>(&self, write: impl FnOnce() -> T) -> T {
         *self.write_started_at.lock() = Some(Instant::now());
         let written = write();
@@ -44,7 +43,7 @@ impl Counters {
         self.log_bytes.load(Ordering::Relaxed)
     }
 
-    /// A snapshot was made or installed: the log from here on is what the next one will save.
+    /// Records that a snapshot was built or installed when the log had `log_bytes`.
     pub(crate) fn record_snapshot(&self, log_bytes: u64) {
         self.log_bytes_at_snapshot.store(log_bytes, Ordering::Relaxed);
     }

@@ -1,7 +1,6 @@
-//! Places where tests let the process die, to see what a crash exactly there leaves behind. Nothing in other builds.
+//! Named points at which tests can abort the process, to check crash recovery. No-ops outside test builds.
 
-/// Ends the process without any clean-up if the test that started it asked for a crash at `step`: the first time, or the
-/// Nth with `step:N`.
+/// Aborts the process if `CONFMAN_STORE_CRASH_AT` names `step`: on the first hit, or on the Nth with `step:N`.
 #[cfg(test)]
 pub(crate) fn reach(step: &str) {
     use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,6 +15,6 @@ pub(crate) fn reach(step: &str) {
     }
 }
 
-/// Does nothing.
+/// No-op outside test builds.
 #[cfg(not(test))]
 pub(crate) const fn reach(_step: &str) {}

@@ -1,4 +1,4 @@
-//! Small files and folders that survive a power cut: write aside, fsync, rename, fsync the folder.
+//! Crash-safe file operations: write a temporary file, fsync it, rename it, then fsync the directory.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -6,17 +6,16 @@ use std::path::Path;
 
 use crate::crash_point;
 
-/// Makes the entries of folder `dir` durable.
+/// Fsyncs a directory, which makes its entries durable.
 pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
-/// Makes the content of the file at `path` durable.
 pub(crate) fn sync_file(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Creates `dir` if it is not there, and makes its entry in the folder above durable.
+/// Creates `dir` if it does not exist, and fsyncs its parent.
 pub(crate) fn create_dir(dir: &Path) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     match dir.parent() {
@@ -25,7 +24,7 @@ pub(crate) fn create_dir(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces `dir/name` by `bytes`: afterwards, and after a crash at any step, it is the old or the new content.
+/// Atomically replaces `dir/name` with `bytes`. A crash at any step leaves either the old or the new content.
 pub(crate) fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let temp_path = dir.join(format!("{name}.tmp"));
     let mut file = File::create(&temp_path)?;
@@ -37,7 +36,7 @@ pub(crate) fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<(
     sync_dir(dir)
 }
 
-/// Renames a finished folder into place durably.
+/// Renames `from` to `to`, and fsyncs the new parent directory.
 pub(crate) fn rename_and_sync(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     match to.parent() {
@@ -46,7 +45,7 @@ pub(crate) fn rename_and_sync(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Content of the file at `path`; none if there is no such file.
+/// Reads the file at `path`, or returns `None` if it does not exist.
 pub(crate) fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),

@@ -1,12 +1,12 @@
-//! The one-way switch for "this node's storage can no longer be trusted".
+//! Records the first fatal storage error. Once it is set, the store accepts no more writes and the node exits.
 
 use std::io;
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// Why the storage stopped. The process must end: a failed fsync is never tried again, because the kernel may have
-/// dropped the pages that it could not write (see PostgreSQL's "fsyncgate", 2018).
+/// A fatal storage error, after which the process must exit. A failed fsync is never retried, because the kernel may
+/// have dropped the pages that it could not write (PostgreSQL's "fsyncgate", 2018).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the storage failed to {step}: {detail}")]
 pub struct StorageFault {
@@ -20,7 +20,7 @@ impl From<StorageFault> for io::Error {
     }
 }
 
-/// Shared by everything that writes, and by the node, which ends the process. Cheap to clone.
+/// A shared handle to the storage fault. Writers raise it; the node waits for it and then exits. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct FaultHandle {
     sender: Arc<watch::Sender<Option<StorageFault>>>,
@@ -33,12 +33,12 @@ impl FaultHandle {
         }
     }
 
-    /// The fault, if there was one.
+    /// Returns the fault, if one has occurred.
     pub fn current(&self) -> Option<StorageFault> {
         self.sender.borrow().clone()
     }
 
-    /// Returns once there is a fault; never, if there is none.
+    /// Waits until a fault occurs.
     pub async fn wait(&self) -> StorageFault {
         let mut receiver = self.sender.subscribe();
         loop {
@@ -51,7 +51,7 @@ impl FaultHandle {
         }
     }
 
-    /// Records a fault. The first one stays.
+    /// Records a fault unless one is already set, and returns the first one.
     pub(crate) fn raise(&self, step: &'static str, detail: &impl ToString) -> StorageFault {
         let fault = StorageFault {
             step,
@@ -66,7 +66,7 @@ impl FaultHandle {
         first
     }
 
-    /// Nothing more is accepted after a fault.
+    /// Fails if a fault has occurred. Called before every write.
     pub(crate) fn check(&self) -> Result<(), StorageFault> {
         match self.current() {
             Some(fault) => Err(fault),

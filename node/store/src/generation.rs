@@ -1,4 +1,7 @@
-//! One RocksDB of the state: its rows, and the folder that goes when its last user has gone.
+//! A generation of the state: one RocksDB database in `state/gen-N`, with its caches.
+//!
+//! Installing a snapshot creates a new generation. The old one stays readable until its last user drops it, and then
+//! its directory is deleted.
 
 mod database;
 mod live_values;
@@ -21,7 +24,7 @@ use crate::keys::{self, Family};
 use crate::options::Options;
 use crate::record_headers::{self, DamagedHeader};
 
-/// Why a row of the state could not be read.
+/// An error while reading a row of the state.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// RocksDB failed.
@@ -29,7 +32,7 @@ pub enum ReadError {
         "failed to read the state; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Access(#[source] rocksdb::Error),
-    /// This process, or the system, has as many open files as it may have.
+    /// The process or the system has reached its limit of open files.
     #[error(
         "the state cannot be read because the node may not open more files; nothing is damaged: raise its limit of open files (`ulimit -n`)"
     )]
@@ -41,11 +44,10 @@ pub enum ReadError {
     Decode {
         /// First byte of the row's key.
         prefix: u8,
-        /// What is wrong with it.
         #[source]
         source: CodecError,
     },
-    /// A row that another one points to is not there.
+    /// A row that another row refers to is missing.
     #[error(
         "a row of the state with prefix {prefix:#04x} is missing; empty the data directory, so that this node joins as a new member"
     )]
@@ -57,7 +59,7 @@ pub enum ReadError {
 
 impl From<rocksdb::Error> for ReadError {
     fn from(error: rocksdb::Error) -> Self {
-        // RocksDB passes on what the system says as text only.
+        // RocksDB exposes OS errors only as text.
         if error.as_ref().contains("Too many open files") {
             Self::TooManyFiles(error)
         } else {
@@ -67,7 +69,7 @@ impl From<rocksdb::Error> for ReadError {
 }
 
 impl ReadError {
-    /// False where it is the system that is short of something, and not the state that is damaged.
+    /// Returns false if the cause is a system resource limit rather than corrupt data.
     pub(crate) fn is_damage(&self) -> bool {
         match self {
             Self::TooManyFiles(_) => false,
@@ -76,39 +78,34 @@ impl ReadError {
     }
 }
 
-/// Why the state could not be opened.
+/// An error while opening the state database.
 #[derive(Debug, thiserror::Error)]
 pub enum GenerationError {
-    /// RocksDB cannot open it.
+    /// RocksDB failed to open the database.
     #[error("failed to open the state in {}", folder.display())]
     Open {
-        /// Its folder.
         folder: PathBuf,
-        /// What RocksDB says.
         #[source]
         source: rocksdb::Error,
     },
-    /// RocksDB must not try to.
+    /// A file has a corrupt record header, on which RocksDB would hang.
     #[error(transparent)]
     Header(#[from] DamagedHeader),
-    /// Its format cannot be written.
+    /// The format marker of a new database could not be written.
     #[error("failed to write the format of the state")]
     Write(#[source] rocksdb::Error),
-    /// Another format.
+    /// The database has a format that this binary does not support.
     #[error(
         "the state has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
-    Format {
-        /// The format found.
-        found: u32,
-    },
-    /// A row of it cannot be read.
+    Format { found: u32 },
+    /// A row could not be read.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
-/// Removes the folder of a generation after its database is closed, if it was replaced.
+/// A generation's directory. Deleted on drop if the generation has been replaced.
 #[derive(Debug)]
 struct GenerationDir {
     path: PathBuf,
@@ -125,30 +122,31 @@ impl Drop for GenerationDir {
     }
 }
 
-/// Rows that are about to be written, by key; none is a deleted one.
+/// Pending row changes by key. `None` deletes the row.
 pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// An open state.
+/// An open state database.
 pub(crate) struct Generation {
-    // Fields are dropped in this order: the database closes before its folder goes.
+    // Field order matters: the database must close before its directory is deleted.
     database: DB,
     dir: GenerationDir,
-    /// For apply, which alone writes here.
+    /// Row cache for the state machine, which is the only writer.
     row_cache: Mutex<RowCache>,
-    /// For apply, too.
+    /// Where the state machine starts its search for expired idempotency keys.
     idempotency_by_end: Mutex<QueueHead>,
-    /// For readers.
+    /// Cache of decoded live values, for readers.
     live_values: LiveValueCache,
 }
 
-/// What a row takes in a batch at most, beside key and value.
+/// Upper bound on the overhead of one row in a write batch, beyond its key and value.
 const BATCH_ROW_OVERHEAD_BYTES: usize = 16;
 
-/// Values from this size on are kept once, in blob files of the history; smaller ones also beside the live key.
+/// Values of at least this size are stored once, in the history's blob files. Smaller ones are also inlined in the live
+/// row.
 pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 
 impl Generation {
-    /// Opens the state in `folder`, or makes an empty one.
+    /// Opens the state in `dir`, or creates an empty one.
     pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
         record_headers::check(dir)?;
         let database =
@@ -170,7 +168,7 @@ impl Generation {
         Ok(opened)
     }
 
-    /// Reads how far the state in `folder` is, without changing it.
+    /// Opens the state in `dir` read-only and returns its applied position.
     pub(crate) fn peek_applied(dir: &Path) -> Result<AppliedRow, GenerationError> {
         record_headers::check(dir)?;
         let names = Family::ALL.map(Family::name);
@@ -200,7 +198,7 @@ impl Generation {
         }
     }
 
-    /// The folder is removed as soon as nobody reads this generation any more.
+    /// Schedules the directory for deletion once the last user drops this generation.
     pub(crate) fn mark_replaced(&self) {
         self.dir.replaced.store(true, Ordering::Relaxed);
     }
@@ -213,12 +211,11 @@ impl Generation {
         self.database.cf_handle(family.name()).expect("opened with this family")
     }
 
-    /// What readers have asked for lately.
     pub(crate) fn live_values(&self) -> &LiveValueCache {
         &self.live_values
     }
 
-    /// How far this state is.
+    /// Reads the row that records the last applied entry.
     pub(crate) fn applied(&self) -> Result<AppliedRow, ReadError> {
         Ok(self.record(Family::State, keys::APPLIED)?.unwrap_or_default())
     }
@@ -232,7 +229,7 @@ impl Generation {
         row.map(|bytes| decode_row(key, &bytes)).transpose()
     }
 
-    /// The same for apply, which asks for few rows again and again.
+    /// Like `record`, but through the row cache. For the state machine, which reads the same few rows repeatedly.
     pub(crate) fn cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         if !is_cached_family(family) {
             return self.record(family, key);
@@ -247,7 +244,7 @@ impl Generation {
         record
     }
 
-    /// Writes `rows` in one batch, without a WAL: the Raft log has every change already.
+    /// Writes `rows` atomically and updates the caches. Skips the WAL, because the Raft log already has every change.
     pub(crate) fn write_rows(&self, rows: RowChanges) -> Result<(), rocksdb::Error> {
         let row_bytes = |(key, row): (&Vec<u8>, &Option<Vec<u8>>)| {
             BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, Vec::len)
@@ -275,7 +272,7 @@ impl Generation {
         Ok(())
     }
 
-    /// The first keys that begin with `prefix`, at most `limit`.
+    /// Returns the first `limit` keys that start with `prefix`.
     pub(crate) fn keys(
         &self,
         family: Family,
@@ -299,7 +296,7 @@ impl Generation {
         Ok(found)
     }
 
-    /// The same for apply.
+    /// Like `keys`, for the state machine: skips the tombstones of expired idempotency keys.
     pub(crate) fn keys_for_apply(
         &self,
         family: Family,
@@ -319,7 +316,8 @@ impl Generation {
     }
 }
 
-/// Every write adds a version, and apply hardly ever looks at one again: they would only push out the others.
+/// Returns whether the row cache covers `family`. History and audit rows are rarely read back, and would only evict
+/// others.
 fn is_cached_family(family: Family) -> bool {
     match family {
         Family::State => true,
@@ -336,7 +334,6 @@ fn check_format(bytes: &[u8]) -> Result<(), GenerationError> {
     }
 }
 
-/// Decodes the row of `key`.
 pub(crate) fn decode_row<R: Record>(key: &[u8], bytes: &[u8]) -> Result<R, ReadError> {
     codec::decode_slice(bytes).map_err(|source| ReadError::Decode {
         prefix: key.first().copied().unwrap_or_default(),
@@ -354,7 +351,7 @@ mod tests {
     fn open_file_limit_is_not_reported_as_damage() {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let open_error = |name| {
-            // RocksDB's errors cannot be made by hand; this one names the folder.
+            // A `rocksdb::Error` cannot be constructed directly. This one includes the directory name in its text.
             let opened = DB::open(&rocksdb::Options::default(), dir.path().join(name));
             ReadError::from(opened.expect_err("there is no database"))
         };

@@ -1,4 +1,4 @@
-//! Who this node is: an id that lives and dies with its volume, and the lock that keeps a second process away.
+//! The node's identity file, whose random ID is tied to the volume, and the lock on the data directory.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -13,70 +13,60 @@ use crate::durable;
 use crate::model::Identity;
 
 const FILE: &str = "identity";
-/// Name of the file that is locked.
+/// Name of the lock file.
 pub(crate) const LOCK: &str = "LOCK";
 
-/// Why the identity could not be read or written.
+/// An error while locking the data directory, or reading or writing the identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    /// Another process uses the folder.
+    /// Another process holds the lock on the data directory.
     #[error("another process uses {}; two nodes on one data directory would destroy it", folder.display())]
-    Locked {
-        /// The data folder.
-        folder: PathBuf,
-    },
+    Locked { folder: PathBuf },
     /// The file cannot be read or written.
     #[error("failed to access {}", path.display())]
     Access {
-        /// The file.
         path: PathBuf,
-        /// What the system says.
         #[source]
         source: io::Error,
     },
-    /// The file is damaged or from another format.
+    /// The file is corrupt or has an unsupported format.
     #[error(
         "failed to read {}; if it is damaged, restore it, or empty the data directory so that the node joins as a new member",
         path.display()
     )]
     Unreadable {
-        /// The file.
         path: PathBuf,
-        /// What is wrong with it.
         #[source]
         source: CodecError,
     },
-    /// The node has data but no identity.
+    /// The data directory has data but no identity file.
     #[error(
         "{} is missing although the data directory is not empty; restore the file, or empty the directory so that the node \
          joins as a new member",
         path.display()
     )]
-    Missing {
-        /// The file.
-        path: PathBuf,
-    },
-    /// No random number.
+    Missing { path: PathBuf },
+    /// The system's random number generator failed.
     #[error("failed to generate a random node id: {0}")]
     Random(getrandom::Error),
     /// The node belongs to another cluster.
     #[error("this node belongs to cluster {own} and cannot join {other}; empty its data directory first")]
     OtherCluster {
-        /// The cluster it belongs to.
+        /// The cluster that this node belongs to.
         own: ClusterId,
-        /// The cluster it was offered to.
+        /// The cluster that it was asked to join.
         other: ClusterId,
     },
 }
 
-/// Keeps every other process out of the data folder while it lives.
+/// An exclusive lock on the data directory, held until it is dropped.
 #[derive(Debug)]
 pub(crate) struct DataDirLock {
     file: File,
 }
 
-/// Frees the lock at once. Closing the file is not enough while another process is being started: until it runs its own
-/// program it has a copy of every open file, and the lock lives as long as the last copy.
+/// Unlocks explicitly. Closing the file is not enough while a child process is being spawned: between fork and exec the
+/// child has a copy of every descriptor, and the lock lasts until the last copy is closed.
 impl Drop for DataDirLock {
     fn drop(&mut self) {
         if let Err(error) = self.file.unlock() {
@@ -86,7 +76,7 @@ impl Drop for DataDirLock {
 }
 
 impl DataDirLock {
-    /// Takes the lock; the kernel frees it when the process ends, however it ends.
+    /// Acquires the lock without waiting. The kernel releases it when the process exits, even after a crash.
     pub(crate) fn acquire(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(LOCK);
         let access = |source| IdentityError::Access {
@@ -107,7 +97,7 @@ impl DataDirLock {
     }
 }
 
-/// The identity and its file. Cheap to clone.
+/// A shared handle to the node's identity and its file. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct IdentityFile {
     dir: Arc<Path>,
@@ -115,12 +105,11 @@ pub struct IdentityFile {
 }
 
 impl IdentityFile {
-    /// True if the folder has an identity.
     pub(crate) fn exists(dir: &Path) -> bool {
         dir.join(FILE).exists()
     }
 
-    /// Refuses a folder that has been used, so not `is_new`, and has lost its identity.
+    /// Fails if a data directory that has been used (`is_new` is false) has no identity file.
     pub(crate) fn check_not_lost(dir: &Path, is_new: bool) -> Result<(), IdentityError> {
         if is_new || Self::exists(dir) {
             return Ok(());
@@ -128,8 +117,8 @@ impl IdentityFile {
         Err(IdentityError::Missing { path: dir.join(FILE) })
     }
 
-    /// The node's identity for this run: a new one where there is none, else the old one with the next incarnation.
-    /// Durable before it returns.
+    /// Loads the identity and increments its incarnation, or creates one with a random node ID. Syncs it before
+    /// returning.
     pub(crate) fn open(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(FILE);
         let access = |source| IdentityError::Access {
@@ -160,15 +149,14 @@ impl IdentityFile {
         })
     }
 
-    /// The identity.
     pub fn get(&self) -> Identity {
         self.current.lock().clone()
     }
 
-    /// Binds the node to a cluster, durably. Blocking.
+    /// Durably binds the node to a cluster. Blocking.
     ///
     /// # Errors
-    /// If it belongs to another one, or the file cannot be written.
+    /// If the node belongs to another cluster, or the file cannot be written.
     pub fn set_cluster_id(&self, id: &ClusterId) -> Result<(), IdentityError> {
         let mut current = self.current.lock();
         match &current.cluster_id {

@@ -1,22 +1,22 @@
-//! The layout of the data: every column family and every key in one table.
+//! The on-disk layout: every file, column family and key.
 //!
-//! Prefix bytes are never reused, also after a table is gone. Integers in keys are big-endian, so that they sort.
-//! Values are records in the envelope of [`crate::codec`]; *kind* names theirs.
+//! Prefix bytes are never reused, even after a table is removed. Integers in keys are big-endian, so that they sort
+//! numerically. Values are records in the [`crate::codec`] envelope, named below by their kind.
 //!
-//! **Data folder**
+//! **Data directory**
 //!
-//! | path | what |
+//! | path | content |
 //! |---|---|
-//! | `LOCK` | held by the one process that uses the folder |
-//! | `identity` | node id, incarnation, cluster id (kind `Identity`) |
-//! | `floor` | what this node has acknowledged at least; see `log_store/floor.rs` |
-//! | `log/` | RocksDB of the Raft log |
+//! | `LOCK` | locked by the process that uses the directory |
+//! | `identity` | node ID, incarnation and cluster ID (kind `Identity`) |
+//! | `floor` | lower bound on what this node has acknowledged; see `log_store/floor.rs` |
+//! | `log/` | RocksDB database of the Raft log |
 //! | `state/CURRENT` | name of the live generation, `gen-N` |
-//! | `state/gen-N/` | RocksDB of the state |
+//! | `state/gen-N/` | RocksDB database of the state |
 //! | `snapshots/INDEX-TERM-NODE/` | the newest snapshot: `manifest` (kind `SnapshotManifest`) and `files/` |
-//! | `snapshots/incoming-*`, `snapshots/building-*` | unfinished; removed at start |
+//! | `snapshots/incoming-*`, `snapshots/building-*` | unfinished snapshots, removed at startup |
 //!
-//! **Log database** (`options.rs` says how both are set)
+//! **Log database** (`options.rs` describes the settings of both databases)
 //!
 //! | family | key | kind |
 //! |---|---|---|
@@ -33,33 +33,35 @@
 //! | `state` | 02 | | `Applied` |
 //! | `state` | 03 | | `ClusterRecord` |
 //! | `state` | 04 | | `AuditHead` |
-//! | `state` | 10 | key id | `StampKey` |
+//! | `state` | 10 | key ID | `StampKey` |
 //! | `state` | 11 | nonce | `NonceUse` |
 //! | `state` | 12 | path | `ConfigNamespace` |
 //! | `state` | 13 | Kubernetes namespace, 00, name | `ClaimedPath` |
-//! | `state` | 14 | path, 00, key | `ConfigEntry`; only where it says more than which version is live |
-//! | `state` | 15 | path, 00, key | `LiveRow`; only while the key is live |
-//! | `state` | 16 | request id | `PublishRequest` |
-//! | `state` | 17 | request state u8, request id | empty: requests by state |
-//! | `state` | 18 | path of the namespace *or of one above it*, 00, submit index u64, request id | empty: requests of a subtree, by age |
+//! | `state` | 14 | path, 00, key | `ConfigEntry`; omitted if it would only name the live version |
+//! | `state` | 15 | path, 00, key | `LiveRow`; only while the key has a value |
+//! | `state` | 16 | request ID | `PublishRequest` |
+//! | `state` | 17 | request state u8, request ID | index: requests by state |
+//! | `state` | 18 | subtree, 00, submit index u64, request ID | index: requests of a subtree, by age |
 //! | `state` | 19 | Kubernetes namespace, 00, name, 00, spec digest | `AppliedSpec` |
-//! | `state` | 1a | path, 00, request id | empty: open requests of a namespace |
-//! | `state` | 1b | path | `Revision`: of the namespace's content |
+//! | `state` | 1a | path, 00, request ID | index: open requests of a namespace |
+//! | `state` | 1b | path | `Revision`: the namespace's content revision |
 //! | `state` | 1c | path, 00, key | `Draft` |
 //! | `state` | 1d | path, 00, revision u64 | `StoredSchema` |
-//! | `state` | 1e | path | `Revision`: the last one of a schema |
+//! | `state` | 1e | path | `Revision`: the schema's latest revision |
 //! | `state` | 1f | name | `ApiKeyRecord` |
-//! | `state` | 40 | delivery id | `Delivery`; only while it is not finished |
+//! | `state` | 40 | delivery ID | `Delivery`; only while it is unfinished |
 //! | `state` | 41 | path, 00, target | `TargetHealth` |
-//! | `state` | 42 | digest of an idempotency key | `IdempotencyRecord` |
-//! | `state` | 43 | end in ms i64, digest of an idempotency key | empty: idempotency keys by their end |
-//! | `state` | 44 | digest of the text of an API key, name | empty: API keys by what callers show |
-//! | `state` | 45 | path of the namespace *or of one above it*, 00, submit index u64, request id | empty: open requests of a subtree, by age |
+//! | `state` | 42 | idempotency key digest | `IdempotencyRecord` |
+//! | `state` | 43 | expiry in ms i64, idempotency key digest | index: idempotency keys by expiry |
+//! | `state` | 44 | digest of the API key's token, name | index: API keys by token digest |
+//! | `state` | 45 | subtree, 00, submit index u64, request ID | index: open requests of a subtree, by age |
 //! | `history` | 20 | path, 00, key, 00, number u64 | `Version` |
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
-//! | `audit` | 31 | path of the namespace *or of one above it*, 00, index u64, seq u32 | empty: audit of a subtree, and ancestors' events that changed its effective values, by time; `/` needs none |
+//! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time |
 //!
-//! 00 cannot occur in a path, a key, a request id or a Kubernetes name.
+//! Index rows have an empty value. *Subtree* means one row for the namespace's own path and one for each ancestor.
+//! Index 31 also lists ancestors' events that changed the subtree's effective values, and has no rows for `/`. The
+//! separator 00 cannot occur in a path, a key, a request ID or a Kubernetes name.
 
 pub use crate::compat::keys::*;
 use confman_core::digest::Digest;
@@ -67,14 +69,14 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
 use confman_core::publish_request::RequestState;
 
-/// Format of both databases that this binary writes, and the only one it reads. In 1 each key had a row `ConfigEntry`.
+/// The format of both databases that this binary writes, and the only one that it reads. Format 1 had a `ConfigEntry`
+/// row for every key.
 pub const FORMAT: u32 = 2;
 
-/// Family of the log entries.
+/// Column family of the log entries.
 pub const LOG: &str = "log";
-/// Family of vote, purged, committed and format.
+/// Column family of the log's metadata: vote, purged ID, committed ID and format.
 pub const META: &str = "meta";
-/// Key of the vote.
 pub const VOTE: &[u8] = b"vote";
 /// Key of the last purged log id.
 pub const PURGED: &[u8] = b"purged";
@@ -91,55 +93,43 @@ pub const APPLIED: &[u8] = &[0x02];
 pub const CLUSTER: &[u8] = &[0x03];
 /// Key of the head of the audit chain.
 pub const AUDIT_HEAD: &[u8] = &[0x04];
-/// Prefix of the stamp keys.
 pub const STAMP_KEYS: u8 = 0x10;
-/// Prefix of the used nonces.
 pub const NONCES: u8 = 0x11;
-/// Prefix of the config namespaces.
 pub const NAMESPACES: u8 = 0x12;
-/// Prefix of the claims.
+/// Prefix of the paths claimed by `ConfigNamespace` objects.
 pub const CLAIMS: u8 = 0x13;
-/// Prefix of the entries.
+/// Prefix of the `ConfigEntry` rows.
 pub const ENTRIES: u8 = 0x14;
-/// Prefix of the live values.
 pub const LIVE: u8 = 0x15;
-/// Prefix of the publish requests.
 pub const REQUESTS: u8 = 0x16;
-/// Prefix of the requests by state.
+/// Prefix of the index of requests by state.
 pub const REQUESTS_BY_STATE: u8 = 0x17;
-/// Prefix of the requests of a subtree.
+/// Prefix of the index of requests by namespace subtree.
 pub const REQUESTS_OF_SUBTREE: u8 = 0x18;
-/// Prefix of the applied specs.
+/// Prefix of the rows that record which request published an object's spec.
 pub const APPLIED_SPECS: u8 = 0x19;
-/// Prefix of the open requests of a namespace.
+/// Prefix of the index of open requests by namespace.
 pub const OPEN_REQUESTS: u8 = 0x1a;
-/// Prefix of the content revisions.
 pub const CONTENT_REVISIONS: u8 = 0x1b;
-/// Prefix of the drafts.
 pub const DRAFTS: u8 = 0x1c;
-/// Prefix of the schemas.
 pub const SCHEMAS: u8 = 0x1d;
-/// Prefix of the last revisions of schemas.
+/// Prefix of each schema's latest revision number.
 pub const LAST_SCHEMAS: u8 = 0x1e;
-/// Prefix of the API keys.
 pub const API_KEYS: u8 = 0x1f;
-/// Prefix of the deliveries.
+/// Prefix of the unfinished webhook deliveries.
 pub const DELIVERIES: u8 = 0x40;
-/// Prefix of the records of webhook targets.
+/// Prefix of the health records of webhook targets.
 pub const TARGET_HEALTH: u8 = 0x41;
-/// Prefix of the idempotency records.
 pub const IDEMPOTENCY: u8 = 0x42;
-/// Prefix of the idempotency keys by their end.
+/// Prefix of the index of idempotency keys by expiry time.
 pub const IDEMPOTENCY_BY_END: u8 = 0x43;
-/// Prefix of the API keys by the digest of their text.
+/// Prefix of the index of API keys by token digest.
 pub const API_KEYS_BY_HASH: u8 = 0x44;
-/// Prefix of the open requests of a subtree.
+/// Prefix of the index of open requests by namespace subtree.
 pub const OPEN_REQUESTS_OF_SUBTREE: u8 = 0x45;
-/// Prefix of the versions.
 pub const VERSIONS: u8 = 0x20;
-/// Prefix of the audit events.
 pub const AUDIT_EVENTS: u8 = 0x30;
-/// Prefix of the audit events of a subtree.
+/// Prefix of the index of audit events by namespace subtree.
 pub const AUDIT_OF_SUBTREE: u8 = 0x31;
 
 /// A column family of the state database.
@@ -147,17 +137,16 @@ pub const AUDIT_OF_SUBTREE: u8 = 0x31;
 pub enum Family {
     /// Small rows that are read by key.
     State,
-    /// Versions: large, cold.
+    /// Versions of values, which are large and rarely read.
     History,
-    /// Audit: written once, read in order.
+    /// Audit events, which are written once and read in order.
     Audit,
 }
 
 impl Family {
-    /// Every family.
     pub const ALL: [Self; 3] = [Self::State, Self::History, Self::Audit];
 
-    /// Where the row of `key` is: no two families have a prefix in common.
+    /// Returns the column family that stores `key`. No two families share a prefix.
     pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS) => Self::History,
@@ -166,7 +155,7 @@ impl Family {
         }
     }
 
-    /// Its name on disk.
+    /// Returns the column family's name in RocksDB.
     pub const fn name(self) -> &'static str {
         match self {
             Self::State => "state",
@@ -176,27 +165,23 @@ impl Family {
     }
 }
 
-/// Key of a log entry.
 pub fn log_entry(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-/// Index of a log entry's key; none if it is no such key.
+/// Parses the index from a log entry's key. Returns `None` if the key is malformed.
 pub fn log_index(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.try_into().ok()?))
 }
 
-/// Key of a stamp key.
 pub fn stamp_key(key_id: &str) -> Vec<u8> {
     KeyBuilder::new(STAMP_KEYS).text(key_id).build()
 }
 
-/// Key of a used nonce.
 pub fn nonce(nonce: &str) -> Vec<u8> {
     KeyBuilder::new(NONCES).text(nonce).build()
 }
 
-/// Key of an applied spec.
 pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
     let object = KeyBuilder::new(APPLIED_SPECS)
         .segment(kubernetes_namespace)
@@ -204,89 +189,80 @@ pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest)
     object.digest(spec_digest).build()
 }
 
-/// Key of a config namespace.
 pub fn namespace(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(NAMESPACES).text(path.as_str()).build()
 }
 
-/// Key of a claim.
 pub fn claim(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
     KeyBuilder::new(CLAIMS).segment(kubernetes_namespace).text(name).build()
 }
 
-/// What the keys of the entries of `namespace` begin with.
+/// Key prefix of the entries in `namespace`.
 pub fn entries(namespace: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(ENTRIES).segment(namespace.as_str()).build()
 }
 
-/// Key of an entry.
 pub fn entry(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     KeyBuilder(entries(namespace)).text(key.as_str()).build()
 }
 
-/// Key of a live value.
 pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     live_prefix(namespace, key.as_str())
 }
 
-/// What the keys of the live values of `namespace` that begin with `prefix` begin with.
+/// Key prefix of the live values in `namespace` whose config keys start with `prefix`.
 pub fn live_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
     KeyBuilder::new(LIVE).segment(namespace.as_str()).text(prefix).build()
 }
 
-/// Key of the content revision of a namespace.
 pub fn content_revision(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(CONTENT_REVISIONS).text(path.as_str()).build()
 }
 
-/// What the keys of the drafts of `namespace` begin with.
+/// Key prefix of the drafts in `namespace`.
 pub fn drafts(namespace: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(DRAFTS).segment(namespace.as_str()).build()
 }
 
-/// Key of a draft.
 pub fn draft(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     KeyBuilder(drafts(namespace)).text(key.as_str()).build()
 }
 
-/// What the keys of the revisions of a schema begin with.
+/// Key prefix of all revisions of the schema at `path`.
 pub fn schemas(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(SCHEMAS).segment(path.as_str()).build()
 }
 
-/// Key of a revision of a schema.
 pub fn schema(reference: &SchemaReference) -> Vec<u8> {
     KeyBuilder(schemas(&reference.path))
         .number_u64(reference.revision)
         .build()
 }
 
-/// Key of the last revision of a schema.
+/// Key of the latest revision number of the schema at `path`.
 pub fn last_schema(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(LAST_SCHEMAS).text(path.as_str()).build()
 }
 
-/// Key of an API key.
 pub fn api_key(name: &str) -> Vec<u8> {
     KeyBuilder::new(API_KEYS).text(name).build()
 }
 
-/// What the keys of the rows begin with that name the API keys whose text has this digest.
+/// Key prefix of the index rows for API keys whose token has the digest `hash`.
 pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
     KeyBuilder::new(API_KEYS_BY_HASH).digest(hash).build()
 }
 
-/// Key of the row that lists the API key `name` under the digest of its text.
+/// Key of the index row that maps a token digest to the API key `name`.
 pub fn api_key_by_hash(hash: Digest, name: &str) -> Vec<u8> {
     KeyBuilder(api_keys_by_hash(hash)).text(name).build()
 }
 
-/// Key of a delivery.
 pub fn delivery(id: &str) -> Vec<u8> {
     KeyBuilder::new(DELIVERIES).text(id).build()
 }
 
-/// Key of the record of a webhook target.
+/// Key of a webhook target's health record.
 pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
     KeyBuilder::new(TARGET_HEALTH)
         .segment(namespace.as_str())
@@ -294,14 +270,13 @@ pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
         .build()
 }
 
-/// Key of an idempotency record.
 pub fn idempotency(key: Digest) -> Vec<u8> {
     KeyBuilder::new(IDEMPOTENCY).digest(key).build()
 }
 
-/// Key of the row that lists an idempotency key by its end.
+/// Key of the index row that orders an idempotency key by its expiry time.
 pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
-    // Times are never negative, so they sort as they are.
+    // Timestamps are never negative, so they sort correctly as unsigned numbers.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
     KeyBuilder::new(IDEMPOTENCY_BY_END)
         .number_u64(millis)
@@ -309,7 +284,7 @@ pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
         .build()
 }
 
-/// End and idempotency key of such a row.
+/// Parses the expiry time and idempotency key from a key built by [`idempotency_by_end`].
 pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
     let (rest, digest) = row.split_last_chunk::<32>()?;
     let (_, millis) = rest.split_last_chunk::<8>()?;
@@ -317,7 +292,7 @@ pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
     Some((Timestamp::from_millis(millis), Digest::from_bytes(*digest)))
 }
 
-/// What the keys of the versions of a key begin with.
+/// Key prefix of all versions of a config key.
 pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     KeyBuilder::new(VERSIONS)
         .segment(namespace.as_str())
@@ -325,17 +300,15 @@ pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
         .build()
 }
 
-/// Key of a version.
 pub fn version(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
     KeyBuilder(versions(namespace, key)).number_u64(number).build()
 }
 
-/// Key of a publish request.
 pub fn request(id: &RequestId) -> Vec<u8> {
     KeyBuilder::new(REQUESTS).text(id.as_str()).build()
 }
 
-/// What the keys of the requests in `state` begin with.
+/// Key prefix of the index rows for requests in `state`.
 pub fn requests_by_state(state: RequestState) -> Vec<u8> {
     let state = match state {
         RequestState::PendingReview => 1,
@@ -348,12 +321,12 @@ pub fn requests_by_state(state: RequestState) -> Vec<u8> {
     KeyBuilder::new(REQUESTS_BY_STATE).byte(state).build()
 }
 
-/// Key of the row that lists request `id` under `state`.
+/// Key of the index row that lists request `id` under `state`.
 pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
     KeyBuilder(requests_by_state(state)).text(id.as_str()).build()
 }
 
-/// What the keys of the requests of the subtree under `path` begin with; of the open ones only, if so asked.
+/// Key prefix of the index rows for requests in the subtree at `path`: all of them, or only the open ones.
 pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     let prefix = if only_open {
         OPEN_REQUESTS_OF_SUBTREE
@@ -363,7 +336,7 @@ pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     KeyBuilder::new(prefix).segment(path.as_str()).build()
 }
 
-/// Key of the row that lists request `id`, submitted at log index `submitted`, under `path`.
+/// Key of the index row that lists request `id`, submitted at log index `submitted`, in the subtree at `path`.
 pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
     KeyBuilder(requests_of_subtree(path, only_open))
         .number_u64(submitted)
@@ -371,33 +344,32 @@ pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id)
         .build()
 }
 
-/// What the keys of the open requests of `namespace` begin with.
+/// Key prefix of the index rows for open requests in `namespace`.
 pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
 }
 
-/// Id in a key of [`OPEN_REQUESTS`].
+/// Parses the request ID from a key under [`OPEN_REQUESTS`].
 pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
     let id = key.rsplit(|byte| *byte == 0).next()?;
     RequestId::parse(std::str::from_utf8(id).ok()?).ok()
 }
 
-/// Key of the row that lists request `id` as open.
+/// Key of the index row that lists request `id` as open.
 pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
     KeyBuilder(open_requests(namespace)).text(id.as_str()).build()
 }
 
-/// Key of an audit event.
 pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
     KeyBuilder::new(AUDIT_EVENTS).number_u64(index).number_u32(seq).build()
 }
 
-/// What the keys of the audit events of the subtree under `path` begin with.
+/// Key prefix of the index rows for audit events in the subtree at `path`.
 pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
 }
 
-/// Key of the row that lists an audit event under `path`.
+/// Key of the index row that lists an audit event in the subtree at `path`.
 pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
     KeyBuilder(audit_of_subtree(path))
         .number_u64(index)
@@ -405,14 +377,14 @@ pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
         .build()
 }
 
-/// Index and seq at the end of an audit key.
+/// Parses the log index and sequence number from the end of an audit key.
 pub fn audit_position(key: &[u8]) -> Option<(u64, u32)> {
     let (rest, seq) = key.split_last_chunk::<4>()?;
     let (_, index) = rest.split_last_chunk::<8>()?;
     Some((u64::from_be_bytes(*index), u32::from_be_bytes(*seq)))
 }
 
-/// The first key after every key that begins with `prefix`; none if there is none.
+/// Returns the exclusive upper bound of the keys that start with `prefix`, or `None` if it is all `0xff`.
 pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {
@@ -424,7 +396,7 @@ pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-/// Puts a key together: a prefix, then texts, separators and numbers in the order of the table.
+/// Builds a key from a prefix byte followed by strings, separators and big-endian numbers.
 struct KeyBuilder(Vec<u8>);
 
 impl KeyBuilder {
@@ -439,7 +411,7 @@ impl KeyBuilder {
         self
     }
 
-    /// A text, and the separator after it.
+    /// Appends `text` and a zero separator.
     fn segment(self, text: &str) -> Self {
         self.text(text).byte(0)
     }

@@ -1,11 +1,15 @@
-//! The Raft log and the replicated state of a Confman node on RocksDB, and everything that its disk or wire holds.
+//! A Confman node's storage: the Raft log and the replicated state in RocksDB, and the binary format for disk and
+//! peers.
 //!
-//! [`open()`] takes a data folder and gives the two halves that openraft drives, [`LogStore`] and [`StateMachine`], and a
-//! [`StateReader`] for everybody else. The layout of the data is the doc of [`keys`], the format of a record that of
-//! [`codec`].
+//! [`open()`] opens a data directory. It returns the two halves that openraft drives, [`LogStore`] and
+//! [`StateMachine`], and a [`StateReader`] for everything else. A write passes through them in this order:
 //!
-//! Imports point down: `open`, `state_machine`, then `snapshot` and `view`, `state`, `snapshot_dir`, `generation`, `codec`,
-//! `model`.
+//! 1. [`LogStore`] appends the entry, and acknowledges it after an fsync shared with concurrent appends.
+//! 2. Once the entry is committed, [`StateMachine`] runs the rules and writes the changes in one batch.
+//! 3. The new state becomes visible to [`StateReader`], and the proposer receives an [`EntryResult`].
+//!
+//! [`keys`] documents the on-disk layout, and [`codec`] the record format. Imports point down: `open`, `state_machine`,
+//! then `snapshot` and `view`, `state`, `snapshot_dir`, `generation`, `codec`, `model`.
 
 #[doc(hidden)]
 #[rustfmt::skip]

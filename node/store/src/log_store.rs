@@ -1,4 +1,7 @@
-//! The Raft log on RocksDB: what openraft appends is readable at once and acknowledged once it is durable.
+//! The Raft log, stored in RocksDB.
+//!
+//! An append goes into the in-memory `tail`, where it is readable immediately, and onto the queue of the `flusher`
+//! thread, which acknowledges it once it is synced. The `floor` file detects a log that has lost acknowledged writes.
 
 mod database;
 mod floor;
@@ -34,7 +37,7 @@ use crate::identity::DataDirLock;
 use crate::model::{Entry, LogId, TypeConfig, Vote};
 use crate::options::Options;
 
-/// The log. Cheap to clone; clones are readers of the same log, only openraft's own writes.
+/// A shared handle to the Raft log. Cheap to clone; only the handle given to openraft may write.
 #[derive(Clone)]
 pub struct LogStore {
     inner: Arc<Inner>,
@@ -45,7 +48,7 @@ struct Inner {
     tail: Arc<RwLock<TailCache>>,
     vote: RwLock<Option<Vote>>,
     committed: Arc<RwLock<Option<LogId>>>,
-    /// Number of the last append; held while queueing, so that the memory and the queue have one order.
+    /// Sequence number of the last append. Locked while enqueuing, so that the cache and the queue see the same order.
     append_sequence: Mutex<u64>,
     queue: Sender<LogWrite>,
     flusher: Mutex<Option<JoinHandle<()>>>,
@@ -57,7 +60,7 @@ struct Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        // A thread that is gone has nothing left to write.
+        // If the thread has already exited, it has nothing left to write.
         drop(self.queue.send(LogWrite::Stop));
         if let Some(flusher) = self.flusher.lock().take()
             && flusher.join().is_err()
@@ -67,7 +70,7 @@ impl Drop for Inner {
     }
 }
 
-/// What the log is opened with.
+/// The arguments of [`LogStore::open`].
 pub(crate) struct LogOpenArgs<'a> {
     pub(crate) dir: &'a Path,
     pub(crate) options: &'a Options,
@@ -77,7 +80,7 @@ pub(crate) struct LogOpenArgs<'a> {
     pub(crate) lock: Arc<DataDirLock>,
 }
 
-/// What an opened log tells the rest of the store.
+/// An opened log, with the handles and bounds that the rest of the store needs at startup.
 pub(crate) struct OpenedLog {
     pub(crate) store: LogStore,
     pub(crate) database: Arc<DB>,
@@ -86,28 +89,28 @@ pub(crate) struct OpenedLog {
     pub(crate) last: Option<LogId>,
 }
 
-/// Why the log was refused.
+/// An error while opening the log.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenLogError {
-    /// It cannot be read.
+    /// The log database cannot be opened or read.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// It has forgotten something.
+    /// The log lacks entries or a vote that this node has acknowledged.
     #[error(
         "{complaint}: part of the Raft log is missing, so this node must not vote. Restore the missing files, or \
          empty the data directory, so that this node joins as a new member"
     )]
     BehindFloor {
-        /// What is missing.
+        /// A description of what is missing.
         complaint: String,
     },
-    /// No thread for it.
+    /// The flusher thread could not be spawned.
     #[error("failed to start the thread that writes the log")]
     Thread(#[source] io::Error),
 }
 
 impl LogStore {
-    /// Opens the log, checks it against `floor`, and starts its thread.
+    /// Opens the log, checks it against the durability `floor`, and starts the flusher thread.
     pub(crate) fn open(args: LogOpenArgs<'_>, floor: FloorFile) -> Result<OpenedLog, OpenLogError> {
         let LogOpenArgs {
             dir,
@@ -176,7 +179,7 @@ impl LogStore {
         })
     }
 
-    /// Waits until everything handed over so far is durable, the durability floor included. For a clean stop.
+    /// Waits until all queued writes and the durability floor are on disk. Call this on a clean shutdown.
     ///
     /// # Errors
     /// If the storage has failed.
@@ -187,15 +190,15 @@ impl LogStore {
         finished.await.map_err(io::Error::other)?
     }
 
-    /// Entries from `start` up to `end` (exclusive). Blocking.
+    /// Reads all entries in `start..end`. Blocking.
     pub(crate) fn entries(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         self.read(start, end, usize::MAX)
     }
 
-    /// The entry `start` and some of those after it, up to `end` (exclusive). Blocking.
+    /// Reads a size-limited, non-empty batch of consecutive entries from `start..end`, beginning at `start`. Blocking.
     ///
     /// # Errors
-    /// If one of them is not there any more, or cannot be read.
+    /// If an entry has been purged or cannot be read.
     pub(crate) fn read_batch(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let entries = self.read(start, end, self.inner.read_batch_bytes)?;
         let is_next = |(index, entry): (u64, &Entry)| entry.log_id.index == index;
@@ -206,7 +209,7 @@ impl LogStore {
         Err(io::Error::new(io::ErrorKind::NotFound, detail))
     }
 
-    /// Drops the entries after `last_log_id`.
+    /// Removes the entries after `last_log_id` from the cache, and queues their removal from disk.
     pub(crate) fn enqueue_truncate(&self, last_log_id: Option<LogId>) -> io::Result<()> {
         let _order = self.inner.append_sequence.lock();
         let mut tail = self.inner.tail.write();
@@ -219,7 +222,8 @@ impl LogStore {
         self.enqueue(LogWrite::TruncateAfter(last_log_id))
     }
 
-    /// Drops the entries up to `upto`, which may be ahead of the end. The state has them.
+    /// Removes the entries up to `upto` from the cache, and queues their removal from disk. The state must already
+    /// contain them. `upto` may be past the end of the log.
     pub(crate) fn enqueue_purge(&self, upto: LogId) -> io::Result<()> {
         let _order = self.inner.append_sequence.lock();
         self.inner.tail.write().purge(upto);
@@ -247,7 +251,8 @@ impl LogStore {
         Ok(())
     }
 
-    /// Entries from `start` up to `end` (exclusive), at most about `limit_bytes`, at least one if there is one.
+    /// Reads `start..end` from the cache or disk. Stops at about `limit_bytes`, but returns at least one entry if any
+    /// exists.
     fn read(&self, start: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
         let mut found: Vec<Entry> = Vec::new();
         let mut remaining_bytes = limit_bytes;
@@ -281,7 +286,7 @@ impl LogStore {
         Ok(found)
     }
 
-    /// True if `index` was purged while it was being read.
+    /// Returns true if `index` has been purged, possibly during the current read.
     fn is_purged(&self, index: u64) -> bool {
         let purged = self.inner.tail.read().purged();
         purged.is_some_and(|purged| index <= purged.index)
@@ -307,7 +312,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        // Read as it is consumed: a follower that comes back may have a million entries to apply.
+        // Read lazily: a returning follower may have a million entries to apply.
         let (start, end) = to_half_open(&range);
         let log = self.clone();
         let chunks = stream::try_unfold(start, move |next| {
@@ -361,7 +366,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        // Goes to the disk with the next append, or when the log is idle.
+        // Persisted with the next append, or when the log is idle.
         if committed.is_some() {
             *self.inner.committed.write() = committed;
         }

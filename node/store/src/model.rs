@@ -1,4 +1,5 @@
-//! The data types that the codec encodes: openraft's, under short names, and those of the identity and snapshot files.
+//! The store's data types: openraft's type configuration and aliases, and the contents of the identity and snapshot
+//! files.
 
 use std::fmt;
 
@@ -8,7 +9,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use openraft::alias::{CommittedLeaderIdOf, EntryOf, LeaderIdOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
 
 openraft::declare_raft_types!(
-    /// Confman's Raft: proposals in, answers out, members with an address.
+    /// Confman's openraft types: entries carry an encoded proposal, and applying one returns an `EntryResult`.
     pub TypeConfig:
         D = EncodedProposal,
         R = EntryResult,
@@ -16,43 +17,42 @@ openraft::declare_raft_types!(
         Node = Member,
 );
 
-/// Id of a member: random, kept on its volume, never reused.
+/// The ID of a member. It is random, stored on the member's volume, and never reused.
 pub type NodeId = u64;
-/// Identity of the leadership an entry was written under: (term, node id).
+/// Identifies a leadership by its term and node ID.
 pub type LeaderId = LeaderIdOf<TypeConfig>;
-/// The same for a leadership that a quorum has granted.
+/// A [`LeaderId`] that a quorum has granted.
 pub type CommittedLeaderId = CommittedLeaderIdOf<TypeConfig>;
-/// Id of a log entry: leadership and index.
+/// The ID of a log entry: its leader's ID and its index.
 pub type LogId = LogIdOf<TypeConfig>;
-/// One log entry.
 pub type Entry = EntryOf<TypeConfig>;
 /// Payload of a log entry: blank, a proposal, or a membership.
 pub type Payload = openraft::EntryPayload<EncodedProposal, NodeId, Member>;
-/// What a node has voted for.
+/// A node's Raft vote.
 pub type Vote = VoteOf<TypeConfig>;
 /// Voters and learners with their addresses.
 pub type Membership = openraft::Membership<NodeId, Member>;
-/// A membership with the log id that set it.
+/// A membership and the ID of the entry that set it.
 pub type StoredMembership = StoredMembershipOf<TypeConfig>;
-/// What a snapshot covers.
+/// A snapshot's last log ID and membership.
 pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
-/// Leader to follower: entries to append.
+/// The leader's request to append entries.
 pub type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
-/// Answer to one [`AppendRequest`].
+/// The response to a single [`AppendRequest`].
 pub type AppendResponse = openraft::raft::AppendEntriesResponse<TypeConfig>;
-/// Answer to one [`AppendRequest`] of a stream.
+/// The response to one [`AppendRequest`] on a stream.
 pub type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
-/// Candidate to member: vote for me.
+/// A candidate's request for a vote.
 pub type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
-/// Answer to a [`VoteRequest`].
+/// The response to a [`VoteRequest`].
 pub type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
-/// Leader to member: take over.
+/// The leader's request that a member take over leadership.
 pub type TransferRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
 
-/// A member of the cluster as the membership records it.
+/// A member's entry in the Raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
-    /// Where its peers reach it, `host:port`.
+    /// The `host:port` at which peers reach the member.
     pub address: String,
 }
 
@@ -62,27 +62,26 @@ impl fmt::Display for Member {
     }
 }
 
-/// A proposal in its envelope: encoded once where it enters, then the same bytes on disk, on the wire and in apply.
+/// A proposal in its envelope. It is encoded once, and the same bytes are then stored, replicated and applied.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EncodedProposal(Bytes);
 
 impl EncodedProposal {
-    /// Takes bytes out of a record whose checksum has been verified.
+    /// Wraps bytes whose checksum has already been verified.
     pub(crate) fn from_verified(bytes: Bytes) -> Self {
         Self(bytes)
     }
 
-    /// Envelope and body.
+    /// Returns the envelope and the body.
     pub fn as_bytes(&self) -> &Bytes {
         &self.0
     }
 
-    /// Bytes of envelope and body.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// True if there are no bytes, which no encoded proposal is.
+    /// Always false for a valid proposal.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -96,24 +95,24 @@ impl fmt::Display for EncodedProposal {
 
 impl fmt::Debug for EncodedProposal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Proposals carry values; those must never reach a log file.
+        // Proposals contain config values, which must never be logged.
         fmt::Display::fmt(self, formatter)
     }
 }
 
-/// What the rules said: accepted with an outcome, or refused with a reason.
+/// The state machine's decision on a command: accepted with an outcome, or rejected with a reason.
 pub type Verdict = Result<Outcome, Rejection>;
 
-/// What the proposer of a log entry gets back once it is applied.
+/// The result of applying one log entry, returned to its proposer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
-    /// Where the entry stands in the log.
+    /// The entry's position in the log.
     pub position: LogPosition,
-    /// The verdict; none for an entry without a proposal (blank, membership).
+    /// `None` for a blank or membership entry, which has no proposal.
     pub verdict: Option<Verdict>,
 }
 
-/// Term and index of `log_id`: what the rules, the audit and the readers know of a log id.
+/// Converts `log_id` to the term and index that the rules, the audit log and readers use.
 pub fn log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,
@@ -121,12 +120,12 @@ pub fn log_position(log_id: &LogId) -> LogPosition {
     }
 }
 
-/// Identity of a node. The pod's name is an address, never an identity: it survives a lost volume, this does not.
+/// A node's identity, stored on its volume. A pod name cannot serve as one, because it outlives the loss of the volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// Random, 1 to 2^53 − 1, so that JSON numbers carry it exactly.
+    /// Random, from 1 to 2^53 − 1, so that a JSON number represents it exactly.
     pub node_id: u64,
-    /// How often the folder was opened.
+    /// The number of times that the data directory has been opened.
     pub incarnation: u64,
     /// The cluster this node belongs to, once known.
     pub cluster_id: Option<ClusterId>,
@@ -135,15 +134,15 @@ pub struct Identity {
 /// One file of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotFile {
-    /// Name without a folder.
+    /// The file name, without a directory.
     pub name: String,
-    /// Bytes.
+    /// The size in bytes.
     pub length: u64,
     /// CRC-32C of the content.
     pub crc32c: u32,
 }
 
-/// What a snapshot covers, and its files.
+/// Describes a snapshot: its position in the log and its files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotManifest {
     /// Last log id and membership.
@@ -152,13 +151,12 @@ pub struct SnapshotManifest {
     pub files: Vec<SnapshotFile>,
 }
 
-/// A piece of one file of a snapshot.
+/// A chunk of one snapshot file, as sent to a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotChunk {
-    /// Number of the file in the manifest, from 0.
+    /// Zero-based index of the file in the manifest.
     pub file: u32,
-    /// Where the piece begins.
+    /// Byte offset of the chunk in the file.
     pub offset: u64,
-    /// The piece.
     pub bytes: Bytes,
 }

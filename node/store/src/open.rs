@@ -1,4 +1,5 @@
-//! Opens a data folder: lock, identity, floor, log, state, in this order, each checked against the ones before.
+//! Opens a data directory: takes the lock, loads the durability floor, identity, log and state, and checks that they
+//! are consistent with each other.
 
 #[cfg(test)]
 mod tests;
@@ -25,76 +26,66 @@ use crate::state_machine::StateMachine;
 use crate::stats::{StoreStats, sum_property};
 use crate::view::StateReader;
 
-/// Folder in which a recovery makes the new data.
+/// The subdirectory in which a recovery or restore builds the new data.
 pub(crate) const STAGING_DIR: &str = "recovered";
 
-/// Why a data folder was refused. Each text says what to do.
+/// An error while opening a data directory. Each message says how to fix it.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// A folder cannot be made.
+    /// A directory cannot be created.
     #[error("failed to create {}", folder.display())]
     Folder {
-        /// The folder.
         folder: PathBuf,
-        /// What the system says.
         #[source]
         source: io::Error,
     },
-    /// The volume has no room for the files that a start makes.
+    /// The volume has no free space for the files created at startup.
     #[error("the volume of {} is full; expand it, and delete nothing in that directory: this node then resumes", folder.display())]
-    Full {
-        /// The folder.
-        folder: PathBuf,
-    },
-    /// The identity or the lock.
+    Full { folder: PathBuf },
+    /// The lock cannot be taken, or the identity file is unusable.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The durability floor.
+    /// The durability floor file is missing or unreadable.
     #[error(
         "failed to read {}, which records what this node has acknowledged; if a newer Confman version wrote it, run \
          that one; if it is damaged, restore it, or empty the data directory, so that this node joins as a new member",
         path.display()
     )]
     Floor {
-        /// The file.
         path: PathBuf,
-        /// What is wrong with it.
         #[source]
         source: io::Error,
     },
-    /// The log.
+    /// The log cannot be opened.
     #[error("failed to open the log of this node")]
     Log(#[from] OpenLogError),
-    /// The state or its snapshot.
+    /// The state or its snapshot cannot be opened.
     #[error(
         "failed to open the state of this node; if its files are damaged, empty the data directory, so that it joins as a new \
          member"
     )]
     State(#[source] SnapshotError),
-    /// A recovery did not end.
+    /// A recovery or restore was interrupted and must be resumed.
     #[error("a recovery or restore of {} was interrupted; run `confman-node recover` or `restore` again with the same arguments to resume it", folder.display())]
-    Recovering {
-        /// The folder.
-        folder: PathBuf,
-    },
-    /// The end of the log cannot be read, or not be cut off.
+    Recovering { folder: PathBuf },
+    /// The log could not be read or truncated while aligning it with the state.
     #[error("failed to match the log of this node with its state")]
     Match(#[source] io::Error),
-    /// The state ends before the log begins.
+    /// The log was purged past the state's last applied entry.
     #[error(
         "the state of this node ends at {applied}, but its log was purged up to {purged}: the entries in between are missing; \
          empty the data directory, so that this node joins as a new member"
     )]
     StateBehindLog {
-        /// End of the state.
+        /// The state's last applied log ID.
         applied: String,
-        /// What was purged.
+        /// The last purged log ID.
         purged: LogId,
     },
 }
 
-/// An open data folder. Every part but the log and the state machine is cheap to clone; the folder is free again once
-/// all of them are gone.
+/// The handles to an open data directory. All but the log and the state machine are cheap to clone. The directory is
+/// unlocked once all of them are dropped.
 pub struct Store {
     /// The log, for openraft.
     pub log: LogStore,
@@ -102,19 +93,19 @@ pub struct Store {
     pub state_machine: StateMachine,
     /// Reads the state.
     pub reader: StateReader,
-    /// Who this node is.
+    /// This node's ID and cluster ID.
     pub identity: IdentityFile,
-    /// What a backup holds.
+    /// Produces backups.
     pub backup: BackupSource,
-    /// Where snapshots of others are received.
+    /// Receives snapshots from the leader.
     pub inbox: SnapshotInbox,
-    /// Numbers for metrics.
+    /// Counters and sizes for metrics.
     pub stats: StoreStats,
-    /// Tells when the process must end.
+    /// Signals a fatal storage error, after which the process must exit.
     pub fault: FaultHandle,
 }
 
-/// Opens the data folder `folder`, or makes a new one. Blocking; takes as long as the log has to replay.
+/// Opens or creates the data directory `dir`. Blocks while RocksDB replays its write-ahead log.
 pub fn open(dir: &Path, options: &Options) -> Result<Store, OpenError> {
     create_dir(dir)?;
     let lock = Arc::new(DataDirLock::acquire(dir)?);
@@ -124,10 +115,11 @@ pub fn open(dir: &Path, options: &Options) -> Result<Store, OpenError> {
     open_locked(dir, options, lock)
 }
 
-/// The same for who holds the lock.
+/// Like [`open`], for a caller that already holds the lock.
 pub(crate) fn open_locked(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Result<Store, OpenError> {
     open_components(dir, options, lock).map_err(|error| {
-        // RocksDB passes on what the system says as text only. The advice for damage would have a sound volume emptied.
+        // RocksDB exposes OS errors only as text. Detect a full disk, because the advice for corruption would have the
+        // user wipe a healthy volume.
         let message = with_causes(&error);
         if message.contains("No space left on device") || message.contains("quota exceeded") {
             OpenError::Full { folder: dir.to_owned() }
@@ -140,7 +132,7 @@ pub(crate) fn open_locked(dir: &Path, options: &Options, lock: Arc<DataDirLock>)
 fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Result<Store, OpenError> {
     let [log_dir, state_dir, snapshots_dir] = ["log", "state", "snapshots"].map(|name| dir.join(name));
     let is_new = !log_dir.exists() && !state_dir.exists();
-    // Before the floor: a new one would overwrite what this node has acknowledged.
+    // Check this first: without an identity, `open_floor` would overwrite the existing floor.
     IdentityFile::check_not_lost(dir, is_new)?;
     let floor = open_floor(dir)?;
     let identity = IdentityFile::open(dir)?;
@@ -196,7 +188,7 @@ fn create_dir(dir: &Path) -> Result<(), OpenError> {
     })
 }
 
-/// A folder with an identity has a floor: that is written first.
+/// Opens or creates the floor file. It is created before the identity, so it must exist if the identity does.
 fn open_floor(dir: &Path) -> Result<FloorFile, OpenError> {
     let floor = if IdentityFile::exists(dir) {
         FloorFile::open(dir)
@@ -209,12 +201,14 @@ fn open_floor(dir: &Path) -> Result<FloorFile, OpenError> {
     })
 }
 
+/// Repairs the mismatches between the state, snapshot and log that a crash can leave, and rejects any others.
 fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenError> {
     let snapshot = state.snapshot.lock().clone();
     let in_snapshot = snapshot
         .as_ref()
         .and_then(|snapshot| snapshot.manifest().meta.last_log_id);
-    // A crash broke its installation off. openraft would finish that, but only after the log has been matched with the old state.
+    // A crash interrupted the installation of this snapshot. openraft would finish it, but only after comparing the log
+    // with the old state.
     if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.visible().applied.last_applied) {
         install(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
     }
@@ -227,8 +221,8 @@ fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenE
         return Ok(());
     };
     let is_superseded = has_superseded_tail(applied, log)?;
-    // A node applies what a quorum has, also before its own disk does. If it crashes then, openraft purges the log up
-    // to the state, and a purged log needs a snapshot that is as new.
+    // A node applies committed entries even before its own log has synced them. After a crash in that window, openraft
+    // purges the log up to the state, and a purged log needs a snapshot that is at least as new.
     if (Some(applied) > log.last || is_superseded) && in_snapshot < Some(applied) {
         build(state).map_err(OpenError::State)?;
     }
@@ -241,8 +235,8 @@ fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenE
     Ok(())
 }
 
-/// Whether the log ends with entries that nobody followed, and the state is ahead with those that took their place. openraft would take
-/// that for damage.
+/// Returns whether the log ends with uncommitted entries whose replacements the state has already applied. openraft
+/// would treat that as corruption.
 fn has_superseded_tail(applied: LogId, log: &OpenedLog) -> Result<bool, OpenError> {
     let Some(last) = log.last else {
         return Ok(false);
@@ -255,7 +249,7 @@ fn has_superseded_tail(applied: LogId, log: &OpenedLog) -> Result<bool, OpenErro
     Ok(last < applied || found.first().is_some_and(|entry| entry.log_id != applied))
 }
 
-/// Nobody counted before this start, so the bytes on disk stand for what the log holds.
+/// Initializes the log size counter from RocksDB's estimate, because the counter is not persisted.
 fn estimate_log_bytes(counters: &Counters, log: &OpenedLog) {
     let on_disk = sum_property(&log.database, rocksdb::properties::ESTIMATE_LIVE_DATA_SIZE)
         + sum_property(&log.database, rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES);

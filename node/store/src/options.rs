@@ -1,43 +1,51 @@
-//! Sizes and times of the store, with their defaults; and how its two databases are set, which `log_store/database.rs` and
-//! `generation/database.rs` do. `docs/adr/0003-two-databases.md` says why there are two.
+//! The store's tunable sizes and timings, and the reasons for the RocksDB settings in `log_store/database.rs` and
+//! `generation/database.rs`. `docs/adr/0003-two-databases.md` explains why there are two databases.
 //!
 //! | | log | state |
 //! |---|---|---|
-//! | write-ahead log | synced with each batch: what is acknowledged is on the disk | none: what a crash takes is applied again from the log |
-//! | after a crash | a torn end is cut off, damage before it refuses to open | as of the last flush |
-//! | flush | each family by itself | all families at once |
-//! | compression | none | none at first, then LZ4, and Zstandard where history and audit come to rest |
-//! | large values | with the others | in files of their own |
+//! | write-ahead log | synced with each batch | none: lost writes are replayed from the Raft log |
+//! | after a crash | a torn tail is dropped; earlier corruption fails the open | as of the last flush |
+//! | flush | each column family separately | all column families atomically |
+//! | compression | none | none at first, then LZ4; Zstandard for history and audit at the bottom level |
+//! | large values | inline | in blob files |
 //!
-//! - **A torn end** is what a crash leaves, and was never acknowledged. RocksDB could also open a log up to its first damage ("point in
-//!   time"), and would silently drop every acknowledged entry after that.
-//! - **All families at once**: without a write-ahead log, "last applied" could else be on the disk without what was applied.
-//! - **Files of their own** for large values, or every compaction would copy them.
-//! - **Compactions** of the state wait for twice as many files as usual: its keys are written in no order, so that each one writes most of
-//!   the next level again.
-//! - **Four background jobs** for the state, which RocksDB makes one flush and up to three compactions. With one compaction, a long one of
-//!   large values lets the files of the other families pile up until RocksDB holds writes back: 366 times while 1 GiB was written.
-//! - **No compression** of what is soon purged, or written anew by the next compaction: about 6 % more writes.
-//! - **Small blocks and LZ4** for live rows, which are looked up one by one, and **indexes and filters in parts**, so that a look-up which
-//!   misses the cache reads a few KiB of them and not those of a whole file. Together, over 500,000 keys: 3.1 times the reads and 1.4 times
-//!   the writes of 16 KiB with Zstandard.
-//! - **Zstandard** at its lowest level takes half the time of the usual one, for a tenth more bytes.
+//! **WAL recovery.** A torn tail is the normal result of a crash and was never acknowledged. RocksDB's point-in-time
+//! mode would also open a WAL with earlier corruption, silently dropping every acknowledged entry after it.
+//!
+//! **Atomic flush.** Without a WAL, the applied index could otherwise reach the disk before the changes it covers.
+//!
+//! **Blob files** keep compactions from copying large values.
+//!
+//! **Compaction** of the state waits for twice the usual number of files. Its keys are written in random order, so each
+//! compaction rewrites most of the next level.
+//!
+//! **Four background jobs** for the state allow one flush and up to three compactions. With a single compaction thread,
+//! a long compaction of large values let the other families' files pile up until RocksDB stalled writes: 366 times
+//! while writing 1 GiB.
+//!
+//! **No compression** for data that is soon purged or compacted gives about 6% more write throughput.
+//!
+//! **Small blocks and LZ4** suit live rows, which are read one at a time. With **partitioned indexes and filters**, a
+//! cache miss reads a few KiB instead of those of a whole file. Over 500,000 keys, these together give 3.1 times the
+//! reads and 1.4 times the writes of 16 KiB blocks with Zstandard.
+//!
+//! **Zstandard level 1** takes half the time of the default level, for a tenth more bytes.
 
-/// How much memory and disk the store takes. The defaults keep an idle node under 100 MiB.
+/// The store's memory limits and batch sizes. The defaults keep an idle node under 100 MiB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Newest log entries kept in memory for replication and apply, in bytes. Entries that are not on disk yet are kept
-    /// beyond it. Default 32 MiB.
+    /// Size of the cache of the newest log entries, in bytes. Entries not yet on disk may exceed it. Default 32 MiB.
     pub tail_cache_bytes: usize,
     /// RocksDB block cache shared by both databases, in bytes. Default 32 MiB.
     pub block_cache_bytes: usize,
-    /// Write buffer of the log, in bytes; two of them at most. Default 16 MiB.
+    /// Size of one of the log's two write buffers, in bytes. Default 16 MiB.
     pub log_write_buffer_bytes: usize,
-    /// Write buffers of the state, all together, in bytes. Default 32 MiB. A crash replays at most about this much.
+    /// Total size of the state's write buffers, in bytes. A restart after a crash replays at most about this much.
+    /// Default 32 MiB.
     pub state_write_buffer_bytes: usize,
     /// Largest batch that the log writes at once, in bytes. Default 4 MiB.
     pub flush_batch_bytes: usize,
-    /// Most bytes of entries in one answer to `limited_get_log_entries`. Default 1 MiB.
+    /// Maximum bytes of entries returned by one `limited_get_log_entries` call. Default 1 MiB.
     pub read_batch_bytes: usize,
     /// How far the durability floor may lag behind the last acknowledged entry, in milliseconds. Default 100.
     pub floor_lag_ms: u64,
@@ -57,8 +65,8 @@ impl Default for Options {
     }
 }
 
-/// What log and state have in common: files reach the disk as they are written, so that no sync waits behind a whole one, and what
-/// RocksDB logs about itself stays small.
+/// Returns the options that both databases share. Files are synced incrementally, so that an fsync never waits behind a
+/// whole file, and RocksDB's info log stays small.
 pub(crate) fn common_db_options() -> rocksdb::Options {
     let mut options = rocksdb::Options::default();
     options.create_if_missing(true);

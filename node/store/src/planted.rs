@@ -1,22 +1,22 @@
-//! Deprecated names of mutations, kept for programs that import them. The mutations are patches in `e2e/mutations`.
+//! Deprecated mutation names, kept so that code which imports them still compiles. The mutations are now patches in
+//! `e2e/mutations`.
 
-/// One mistake.
+/// The name of a deliberate bug used in mutation testing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
-    /// Log entries and votes are acknowledged before they are on the disk.
+    /// Log entries and votes are acknowledged before they are synced.
     AcknowledgedBeforeSync,
-    /// How far the state is applied is not written with it, so that entries are applied again after a restart.
+    /// The state is written without its applied index, so entries are applied again after a restart.
     AppliedOutsideTheBatch,
-    /// Who believes to lead reads its own state without asking anybody.
+    /// A leader serves reads without confirming its leadership with a quorum.
     LeaderReadsAlone,
-    /// A write of which nobody knows is answered as one that was refused.
+    /// A write with an unknown outcome is reported as rejected.
     UnknownCalledRefused,
-    /// Of several changes at once, watches hear of all but the first.
+    /// Watches miss the first of several simultaneous changes.
     WatchSkipsChanges,
 }
 
 impl Mistake {
-    /// Its name.
     pub const fn name(self) -> &'static str {
         match self {
             Self::AcknowledgedBeforeSync => "acknowledged-before-sync",
@@ -28,7 +28,7 @@ impl Mistake {
     }
 }
 
-/// Never true.
+/// Always false: mutations can no longer be enabled at run time.
 pub const fn is_planted(_: Mistake) -> bool {
     false
 }

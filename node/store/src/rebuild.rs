@@ -1,5 +1,5 @@
-//! Makes the data folder of a new cluster's first member from what another cluster has left: a snapshot and the log entries
-//! after it. Offline; the source is only read.
+//! Builds the data directory of a new cluster's first member from a lost cluster's snapshot and the log entries after
+//! it. Runs offline, and only reads the source. Both recovery and restore use it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,63 +20,58 @@ use crate::options::Options;
 use crate::snapshot::{SnapshotDir, SnapshotError, build, install};
 use crate::state_machine::{Replay, ReplayError};
 
-/// What is made of the rest.
+/// The parameters of the cluster that a rebuild creates.
 #[derive(Clone, Debug)]
 pub struct NewCluster {
-    /// Its identity; another than the lost cluster's.
+    /// The new cluster's ID, which must differ from the lost cluster's.
     pub cluster_id: ClusterId,
-    /// Where its first member is reached by peers, `host:port`.
+    /// The `host:port` at which peers reach the first member.
     pub address: String,
-    /// What is left of the lost one.
+    /// Whether the source is a surviving volume or a backup.
     pub cause: RecoveryCause,
-    /// When it is made.
+    /// The time of the recovery.
     pub time: Timestamp,
-    /// Last entry to keep; all of them where there is none.
+    /// Index of the last entry to keep, or `None` to keep all.
     pub keep_until: Option<u64>,
-    /// Stamp keys that it believes besides those that are in it.
+    /// Stamp keys to trust in addition to those in the recovered state.
     pub stamp_keys: Vec<StampKey>,
 }
 
-/// What was made.
+/// The result of a successful rebuild.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RebuildSummary {
-    /// Id of the first member.
+    /// The ID of the new cluster's first member.
     pub node_id: u64,
-    /// Last entry that was kept.
+    /// Index of the last entry kept from the lost cluster.
     pub kept_index: u64,
-    /// Log index from which the new cluster goes on.
+    /// The log index at which the new cluster continues.
     pub at_index: u64,
-    /// The lost cluster.
+    /// The ID of the lost cluster.
     pub lost: ClusterId,
 }
 
-/// Why no data folder was made.
+/// An error while rebuilding a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum RebuildError {
-    /// The folder is in use.
+    /// The target directory is not empty.
     #[error("{} is not empty; a rebuild needs an empty directory", folder.display())]
-    NotEmpty {
-        /// The folder.
-        folder: PathBuf,
-    },
-    /// The folder cannot be read or moved.
+    NotEmpty { folder: PathBuf },
+    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
-        /// What was attempted.
+        /// The operation, such as `read` or `move`.
         step: &'static str,
-        /// The file or folder.
         path: PathBuf,
-        /// What the system says.
         #[source]
         source: io::Error,
     },
-    /// A data folder cannot be opened.
+    /// A data directory cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
     /// The identity cannot be written.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The snapshot cannot be installed or made.
+    /// The snapshot cannot be installed or built.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
     /// The log entries cannot be read.
@@ -88,33 +83,32 @@ pub enum RebuildError {
     /// The log of the new member cannot be written.
     #[error("failed to write the log")]
     Log(#[source] io::Error),
-    /// The wanted entry is not there.
+    /// The requested index is outside the available log.
     #[error("log index {wanted} cannot be restored: the available log begins at {first} and ends at {last}")]
     OutOfReach {
-        /// The wanted entry.
+        /// The requested last index.
         wanted: u64,
-        /// First entry that can be the last.
+        /// The lowest index that can be restored.
         first: u64,
-        /// Last entry that is there.
+        /// The highest index that can be restored.
         last: u64,
     },
-    /// The rules refuse it.
+    /// The source was never initialised, or the state machine rejected the recovery.
     #[error("the cluster cannot be recovered: {0}")]
     Refused(String),
-    /// An interrupted run made something else.
+    /// An interrupted run with different arguments has left a finished result.
     #[error("an interrupted run has made {made} in {}; remove nothing, and run it again with the same arguments", folder.display())]
     OtherRun {
-        /// What it made.
+        /// A description of that run's result.
         made: String,
-        /// Where it is.
+        /// The staging directory that holds it.
         folder: PathBuf,
     },
-    /// The volume is of another cluster.
+    /// The volume belongs to another cluster.
     #[error("the volume belongs to cluster {found}, not to {expected}")]
     OtherCluster {
-        /// On the volume; none if it was never part of a cluster.
+        /// The cluster ID on the volume, or `none` if it never joined one.
         found: String,
-        /// As said.
         expected: ClusterId,
     },
 }
@@ -129,11 +123,10 @@ impl RebuildError {
     }
 }
 
-/// Makes a data folder in `folder`, which is empty or not there, from `snapshot`, if there is one, and the `entries` after it.
+/// Builds a new data directory in `dir`, which must be empty or absent, from `snapshot` and the `entries` after it.
 ///
 /// # Errors
-/// If the folder is in use, something cannot be read or written, or the wanted entry is out of reach. What was made of
-/// the folder until then is of no use.
+/// If `dir` is not empty, on an I/O error, or if the requested index is unavailable. The partial result is unusable.
 pub async fn rebuild(
     dir: &Path,
     options: &Options,
@@ -195,7 +188,7 @@ pub(crate) fn check_empty(dir: &Path) -> Result<(), RebuildError> {
     };
     for entry in entries {
         let name = entry.map_err(RebuildError::file("read", dir))?.file_name();
-        // Of a new file system, and of a program that has looked.
+        // Ignore the directory of a fresh file system, and the lock file of an earlier open.
         if name != "lost+found" && name != LOCK {
             return Err(RebuildError::NotEmpty { folder: dir.to_owned() });
         }
@@ -203,7 +196,7 @@ pub(crate) fn check_empty(dir: &Path) -> Result<(), RebuildError> {
     Ok(())
 }
 
-/// The entry with which the new cluster begins, and that makes its first member the only one.
+/// Applies the new cluster's first entry, which records the recovery and makes this node the only member.
 fn apply_recovery_entry(store: &Store, last_kept: Option<LogId>, new: &NewCluster) -> Result<LogId, RebuildError> {
     let node_id = store.identity.get().node_id;
     let kept_index = index_of(last_kept);

@@ -1,23 +1,24 @@
-//! A look at the manifests and write-ahead logs of a database before RocksDB opens it.
+//! Scans a database's manifests and write-ahead logs for one kind of corruption before RocksDB opens it.
 //!
-//! One flipped bit in the header of a record can say that it is of a recycled file. RocksDB 11.8 then reads that record again and again,
-//! before it looks at its checksum (`ReadPhysicalRecord` in `db/log_reader.cc`): the node would never start, and never say why. Files are
-//! not recycled here, so such a record is damage. The format is that of `db/log_format.h`.
+//! A single flipped bit in a record header can mark the record as belonging to a recycled file. RocksDB 11.8 then
+//! rereads it forever, before verifying its checksum (`ReadPhysicalRecord` in `db/log_reader.cc`), so the node would
+//! hang at startup with no error. Confman never recycles files, so such a record is always corrupt. The format is
+//! defined in `db/log_format.h`.
 
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-/// No record reaches from one block into the next.
+/// RocksDB's log block size. No record crosses a block boundary.
 const BLOCK_BYTES: u64 = 32 << 10;
 const RECYCLABLE_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 
-/// A file has a record that was never written so.
+/// The file has a record type that Confman never writes.
 #[derive(Debug, thiserror::Error)]
 #[error("{} is damaged; empty the data directory, so that this node joins as a new member", .0.display())]
 pub struct DamagedHeader(PathBuf);
 
-/// Refuses the database in `folder` if RocksDB would never finish opening it. What cannot be read is for RocksDB to report.
+/// Fails if RocksDB would hang while opening the database in `dir`. Unreadable files are left for RocksDB to report.
 pub(crate) fn check(dir: &Path) -> Result<(), DamagedHeader> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let damaged = entries
@@ -46,7 +47,8 @@ fn is_damaged(path: &Path) -> bool {
 }
 
 fn has_recyclable_record(mut block: &[u8]) -> bool {
-    // Checksum, length, type. Type 0 is room that was never written, and RocksDB passes over the rest of its block.
+    // The header is checksum, length and type. Type 0 is unwritten space, after which RocksDB skips the rest of the
+    // block.
     while let [_, _, _, _, low, high, type_ @ 1..=u8::MAX, rest @ ..] = block {
         if RECYCLABLE_TYPES.contains(type_) {
             return true;

@@ -1,9 +1,8 @@
-//! Makes a volume that of the only member of a new cluster: from itself, where the majority of its cluster is lost, or from
-//! a backup. Everything in the log of a volume is kept, what was not committed too: somebody may have been told that it
-//! was, by a leader that is gone.
+//! Turns a volume into the only member of a new cluster, either from its own data after quorum loss or from a backup.
 //!
-//! The new data are made aside and then take the place of the old ones, so that a crash at any step is mended by running it
-//! again. What was there before stays in `before-recovery-…`.
+//! Recovery keeps the volume's whole log, including entries not known to be committed, because a lost leader may have
+//! acknowledged them. The new data is built in a staging directory and then swapped in, so a run that crashes at any
+//! step can be repeated. The old data stays in `before-recovery-…`.
 
 #[cfg(test)]
 mod tests;
@@ -25,19 +24,19 @@ use crate::rebuild::{NewCluster, RebuildError, RebuildSummary, check_empty, rebu
 use crate::snapshot::{SnapshotDir, build};
 use crate::{crash_point, durable};
 
-/// Written once the new folder is complete.
+/// Marker file, written once the staged data is complete.
 const COMPLETE_MARKER: &str = "complete";
 const STAGED_DATA_DIR: &str = "data";
 const DOWNLOAD_DIR: &str = "backup";
 const OLD_DATA_PREFIX: &str = "before-recovery-";
-/// Everything in a data folder but the lock, which stays with the folder. The identity comes last.
+/// Everything in a data directory except the lock file, which is never moved. The identity must be moved last.
 const DATA_DIR_ENTRIES: [&str; 5] = ["log", "state", "snapshots", "floor", "identity"];
 
-/// Recovers the volume in `folder`, which must be one of the cluster `lost`. None is what it made if a run before had made
-/// it and was interrupted while moving it into place.
+/// Recovers the volume in `dir`, which must belong to the cluster `lost`. Returns `None` if an interrupted run had
+/// already built the new data, and this call only finished moving it into place.
 ///
 /// # Errors
-/// If the volume is in use, of another cluster, or damaged, or something cannot be written.
+/// If the volume is in use, belongs to another cluster or is corrupt, or on a write error.
 pub async fn recover(
     dir: &Path,
     options: &Options,
@@ -75,11 +74,11 @@ pub async fn recover(
     Ok(Some(rebuilt))
 }
 
-/// Moves away what a node of the cluster `lost` has in `folder`, so that it begins anew and can join another one. False if there
-/// is nothing of that cluster. One that is interrupted is run again.
+/// Moves the data of cluster `lost` aside, so that the node starts empty and can join another cluster. Returns false if
+/// `dir` has no data of that cluster. Safe to repeat after an interruption.
 ///
 /// # Errors
-/// If the folder is in use, or something cannot be read or moved.
+/// If the directory is in use, or on an I/O error.
 pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
     if !IdentityFile::exists(dir) {
         return Ok(false);
@@ -95,10 +94,10 @@ pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
     Ok(true)
 }
 
-/// Removes what recoveries have left in `folder`; false if there is nothing.
+/// Deletes the `before-recovery-…` directories in `dir`. Returns false if there are none.
 ///
 /// # Errors
-/// If something cannot be removed.
+/// If one cannot be removed.
 pub fn remove_set_aside(dir: &Path) -> io::Result<bool> {
     let mut found = false;
     for entry in fs::read_dir(dir)? {
@@ -121,11 +120,11 @@ fn check_cluster(store: &Store, expected: &ClusterId) -> Result<(), RebuildError
     }
 }
 
-/// Where the log of the volume in `folder`, which must be one of `cluster`, ends: of several that are left the furthest is
-/// the one to recover.
+/// Returns the last log position of the volume in `dir`, which must belong to `cluster`. Of several surviving volumes,
+/// recover the one with the highest position.
 ///
 /// # Errors
-/// If the volume is in use, of another cluster, or damaged.
+/// If the volume is in use, belongs to another cluster or is corrupt.
 pub async fn end_of_log(dir: &Path, options: &Options, cluster: &ClusterId) -> Result<LogPosition, RebuildError> {
     let mut store = open(dir, options)?;
     check_cluster(&store, cluster)?;
@@ -134,7 +133,7 @@ pub async fn end_of_log(dir: &Path, options: &Options, cluster: &ClusterId) -> R
     Ok(store.reader.applied().map_or(last, |applied| applied.max(last)))
 }
 
-/// A volume that a backup is restored into; nobody else can use it meanwhile.
+/// A restore from a backup in progress. Holds the lock on the target directory.
 #[derive(Debug)]
 pub struct Restore {
     dir: PathBuf,
@@ -142,11 +141,11 @@ pub struct Restore {
 }
 
 impl Restore {
-    /// Begins to restore into `folder`, which must be empty; none if an interrupted run had made everything, and this one
-    /// has moved it into place.
+    /// Starts a restore into `dir`, which must be empty. Returns `None` if an interrupted run had already built the
+    /// data, and this call only finished moving it into place.
     ///
     /// # Errors
-    /// If the folder is in use or not empty, or something cannot be removed or made.
+    /// If the directory is in use or not empty, or on an I/O error.
     pub fn begin(dir: &Path, new: &NewCluster) -> Result<Option<Self>, RebuildError> {
         durable::create_dir(dir).map_err(RebuildError::file("create", dir))?;
         let lock = DataDirLock::acquire(dir)?;
@@ -160,16 +159,15 @@ impl Restore {
         }))
     }
 
-    /// Where the files of the backup are brought to.
+    /// Returns the directory that the backup's files should be downloaded to.
     pub fn download_dir(&self) -> PathBuf {
         self.dir.join(STAGING_DIR).join(DOWNLOAD_DIR)
     }
 
-    /// Restores the snapshot and the entries of a backup, which are in [`Self::download_dir`].
+    /// Restores the backup's snapshot and entries, which are in [`Self::download_dir`].
     ///
     /// # Errors
-    /// If the wanted entry is out of reach, or something cannot be read or written. Nothing is in the volume then but what
-    /// the next try removes.
+    /// If the requested index is unavailable, or on an I/O error. The next attempt removes any partial result.
     pub async fn finish(
         self,
         options: &Options,
@@ -184,7 +182,7 @@ impl Restore {
     }
 }
 
-/// What a complete run has made of what, for the run that goes on with it.
+/// Returns the content of the completion marker, which a resumed run compares with its own arguments.
 fn marker_text(lost: &ClusterId, new: &NewCluster) -> String {
     format!("cluster {} at {} from cluster {lost}", new.cluster_id, new.address)
 }
@@ -194,7 +192,8 @@ fn mark_complete(staging: &Path, lost: &ClusterId, new: &NewCluster) -> Result<(
         .map_err(RebuildError::file("write", staging))
 }
 
-/// Goes on with what an interrupted run has left: true if that was complete and is in its place now, else it is gone.
+/// Handles the leftovers of an interrupted run. If its data was complete, swaps it in and returns true; otherwise
+/// deletes it.
 fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool, RebuildError> {
     let staging = dir.join(STAGING_DIR);
     let marker_path = staging.join(COMPLETE_MARKER);
@@ -219,7 +218,7 @@ fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool
     }
 }
 
-/// Keeps what the lost cluster had beside what takes its place.
+/// Moves the entry `name` of the data directory into `before-recovery-…`, if it exists.
 fn move_aside(dir: &Path, lost: &ClusterId, name: &str) -> Result<(), RebuildError> {
     let (path, old_data_dir) = (dir.join(name), dir.join(format!("{OLD_DATA_PREFIX}{lost}")));
     if path.exists() {
@@ -229,8 +228,7 @@ fn move_aside(dir: &Path, lost: &ClusterId, name: &str) -> Result<(), RebuildErr
     Ok(())
 }
 
-/// Moves the old parts away and the new ones into their place. A part that was moved by an earlier run is not there any
-/// more.
+/// Moves the old data aside and the staged data into place, skipping whatever an earlier run has already moved.
 fn swap_in_staged(dir: &Path, lost: &ClusterId) -> Result<(), RebuildError> {
     let staging = dir.join(STAGING_DIR);
     for name in DATA_DIR_ENTRIES {
@@ -243,7 +241,7 @@ fn swap_in_staged(dir: &Path, lost: &ClusterId) -> Result<(), RebuildError> {
         durable::rename_and_sync(&staged, &target).map_err(RebuildError::file("move", &staged))?;
     }
     durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))?;
-    // What says that it is complete goes last: a run that ends in between is gone on with.
+    // Remove the completion marker last, so that a run interrupted here can still be resumed.
     for leftover in [STAGED_DATA_DIR, DOWNLOAD_DIR] {
         let leftover = staging.join(leftover);
         if leftover.exists() {

@@ -1,24 +1,26 @@
-//! What a replica has come to: a hash of every row that was written since the last comparison, entry by entry. Replicas
-//! that applied the same entries have the same hash; one that has another was damaged or is of another mind, and stops.
+//! Detects divergence between replicas with a rolling hash of the rows that each entry writes.
 //!
-//! Another version of the program may write the same content in another form. So a hash says which version made all of it,
-//! only hashes of one version are compared, and each comparison begins a new one.
+//! Replicas that applied the same entries have the same hash. One whose hash differs from the majority's is corrupt or
+//! has applied an entry differently, and stops.
+//!
+//! Another binary version may encode the same content differently. Each hash therefore records the version that
+//! produced it, only hashes of the same version are compared, and each comparison starts a new hash.
 
 use confman_core::digest::Digest;
 use confman_core::proposal::{Checkpoint, CompareReplicas};
 use sha2::{Digest as _, Sha256};
 
-/// The version that writes here. A build that changes the golden bytes of a row needs another one.
+/// This binary's version. A build that changes the golden bytes of any row must have a different one.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The hash so far, and the one of the last comparison.
+/// The rolling hash since the last replica comparison, and the checkpoint taken at that comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaHash {
-    /// Of what was written since the last comparison.
+    /// Hash of the rows written since the last comparison.
     pub rolling: Digest,
-    /// Version of the program that wrote all of that; empty if several did, or nothing was written yet.
+    /// The binary version that wrote all those rows. Empty if several versions did, or nothing was written yet.
     pub version: String,
-    /// What the last comparison noted.
+    /// The hash recorded at the last comparison.
     pub checkpoint: Option<Checkpoint>,
 }
 
@@ -32,7 +34,7 @@ impl Default for ReplicaHash {
     }
 }
 
-/// This replica has come to something else than a majority.
+/// This replica's checkpoint differs from the majority's.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "this replica has diverged from the majority of the members: its hash of the entries up to index {index} is \
@@ -45,7 +47,7 @@ pub(super) struct Diverged {
 }
 
 impl ReplicaHash {
-    /// Adds what the entry at `index` wrote.
+    /// Mixes in the rows written by the entry at `index`.
     pub(super) fn add(&mut self, index: u64, rows: RowHash) {
         if self.rolling == Digest::ZERO {
             VERSION.clone_into(&mut self.version);
@@ -58,9 +60,9 @@ impl ReplicaHash {
         self.rolling = Digest::from_bytes(hash.finalize().into());
     }
 
-    /// Compares what was noted before, and notes what this replica has come to at `index`.
+    /// Compares the previous checkpoint with the majority's, then takes a new checkpoint at `index`.
     pub(super) fn compare(&mut self, index: u64, comparison: CompareReplicas) -> Result<(), Diverged> {
-        // One that began with a snapshot of a later comparison has nothing to compare.
+        // A replica that started from a snapshot with a later checkpoint has nothing to compare.
         if let (Some(own), Some(agreed)) = (&self.checkpoint, comparison.agreed)
             && own.index == agreed.index
             && own.version == agreed.version
@@ -76,7 +78,7 @@ impl ReplicaHash {
         Ok(())
     }
 
-    /// Notes what this replica has come to at `index`, without a look at others.
+    /// Takes a checkpoint at `index` and resets the rolling hash, without comparing.
     pub(super) fn take_checkpoint(&mut self, index: u64) {
         self.checkpoint = Some(Checkpoint {
             index,
@@ -91,7 +93,7 @@ impl ReplicaHash {
 pub(crate) struct RowHash(Sha256);
 
 impl RowHash {
-    /// Adds a row; none is a deleted one. The checksum stands for the content, which may be large.
+    /// Adds a row; `None` is a deletion. Hashes the CRC of the value instead of the value, which may be large.
     pub(super) fn add(&mut self, key: &[u8], bytes: Option<&[u8]>) {
         self.0.update([u8::from(bytes.is_some())]);
         self.0.update((key.len() as u64).to_be_bytes());

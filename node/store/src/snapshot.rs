@@ -1,7 +1,7 @@
-//! Snapshots as folders of files: a RocksDB checkpoint beside a manifest that says what it covers.
+//! Builds, receives and installs Raft snapshots. A snapshot is a directory with a RocksDB checkpoint and a manifest.
 //!
-//! Building one links the files of the state instead of copying them, and only the newest is kept. Its files are sent
-//! as they are; the receiver checks them, links them into a new generation of the state, and switches to that.
+//! Building one hard-links the state's files instead of copying them, and only the newest is kept. The files are sent
+//! unchanged; the receiver verifies them, links them into a new generation of the state, and switches to it.
 
 mod build;
 mod install;

@@ -12,24 +12,21 @@ use crate::generation::{GenerationError, ReadError};
 use crate::model::{LogId, SnapshotChunk, SnapshotFile, SnapshotManifest, TypeConfig};
 use crate::{crash_point, durable};
 
-/// Name of the file that says what a snapshot covers.
+/// File name of a snapshot's manifest.
 pub const MANIFEST: &str = "manifest";
-/// Name of the folder with the files of a snapshot.
+/// Name of the subdirectory that holds a snapshot's files.
 pub const FILES: &str = "files";
-/// Most files that a snapshot may have.
 const MAX_FILES: usize = 100_000;
 
-/// Why a snapshot could not be made, sent, received or installed.
+/// An error while building, sending, receiving or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// A file or folder could not be read or written.
+    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
-        /// What was attempted.
+        /// The operation, such as `read` or `rename`.
         step: &'static str,
-        /// The file or folder.
         path: PathBuf,
-        /// What the system says.
         #[source]
         source: io::Error,
     },
@@ -45,54 +42,43 @@ pub enum SnapshotError {
     /// The manifest cannot be decoded.
     #[error("failed to decode the manifest of a snapshot")]
     Manifest(#[from] CodecError),
-    /// The manifest names what no snapshot has.
+    /// The manifest's file list is invalid.
     #[error("the manifest of the snapshot is refused: {detail}")]
-    Refused {
-        /// What is wrong with it.
-        detail: String,
-    },
-    /// A piece came that does not follow the one before.
+    Refused { detail: String },
+    /// A chunk arrived out of order, or extends past the end of its file.
     #[error("a piece of file {file} at {offset} came where file {expected_file} at {expected_offset} was expected")]
     OutOfOrder {
-        /// Number of the file.
+        /// File index of the received chunk.
         file: u32,
-        /// Offset in it.
+        /// Offset of the received chunk.
         offset: u64,
-        /// Number of the expected file.
         expected_file: u32,
-        /// Expected offset.
         expected_offset: u64,
     },
-    /// A received file is not the one that was sent.
+    /// A file's checksum or length does not match the manifest.
     #[error("the checksum of {name} does not match its manifest")]
-    Damaged {
-        /// The file.
-        name: String,
-    },
+    Damaged { name: String },
     /// The transfer ended early.
     #[error("the snapshot ended early, in file {file}")]
     Incomplete {
-        /// Number of the file.
+        /// Index of the first incomplete file.
         file: u32,
     },
-    /// The files hold another state than the manifest or the leader says.
+    /// The snapshot's files do not match the log ID and membership that the manifest or the leader announced.
     #[error("the snapshot holds the state as of {found}, not as of {announced}")]
     OtherState {
-        /// What the files hold.
+        /// The log ID and membership found in the snapshot.
         found: String,
-        /// What was announced.
+        /// The log ID and membership that were expected.
         announced: String,
     },
-    /// `CURRENT` names no generation, and there is more than one.
+    /// `CURRENT` is missing or corrupt, so the live generation is unknown.
     #[error(
         "{} is missing or damaged, so it is unknown which state is the live one; empty the data directory, so that this \
          node joins as a new member",
         path.display()
     )]
-    NoCurrent {
-        /// The file.
-        path: PathBuf,
-    },
+    NoCurrent { path: PathBuf },
 }
 
 impl SnapshotError {
@@ -106,7 +92,8 @@ impl SnapshotError {
 }
 
 impl SnapshotManifest {
-    /// Refuses names that would leave the folder, and lists that no snapshot has.
+    /// Validates the file list: only RocksDB file names (which rules out path traversal), no duplicates, at most
+    /// `MAX_FILES`, and a `CURRENT` file.
     pub(crate) fn check(&self) -> Result<(), SnapshotError> {
         let reject = |detail: String| Err(SnapshotError::Refused { detail });
         if self.files.len() > MAX_FILES {
@@ -132,7 +119,7 @@ impl SnapshotManifest {
     }
 }
 
-/// True for the files of a RocksDB that belong to its content (its info log and its lock do not).
+/// Returns true for the names of RocksDB's data and metadata files, which excludes its info log and lock file.
 pub(crate) fn is_state_file(name: &str) -> bool {
     let numbered = |stem: &str| !stem.is_empty() && stem.len() <= 20 && stem.bytes().all(|byte| byte.is_ascii_digit());
     name == "CURRENT"
@@ -146,17 +133,17 @@ pub(crate) fn is_state_file(name: &str) -> bool {
         })
 }
 
-/// A snapshot: what it covers, and its files.
+/// openraft's snapshot type: metadata and a [`SnapshotDir`].
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotDir>;
 
-/// What a transfer that broke off has left. Its folder goes with it.
+/// The files received by an interrupted transfer. Dropping it deletes its directory.
 pub(crate) struct PartialSnapshot {
     pub(crate) snapshot: SnapshotDir,
-    /// Numbers of the files that are whole.
+    /// Indexes of the complete files.
     pub(crate) complete: BTreeSet<u32>,
 }
 
-/// A snapshot on disk. Its files stay as long as a clone of this lives, also when a newer one takes its place.
+/// A shared handle to a snapshot on disk. Its files are kept while any clone exists, even after it is superseded.
 #[derive(Clone, Debug)]
 pub struct SnapshotDir(Arc<Inner>);
 
@@ -164,7 +151,7 @@ pub struct SnapshotDir(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     manifest: SnapshotManifest,
-    /// Removed when the last handle goes.
+    /// Whether to delete the directory when the last handle is dropped.
     delete_on_drop: AtomicBool,
 }
 
@@ -187,10 +174,10 @@ impl SnapshotDir {
         }))
     }
 
-    /// Reads the snapshot in `folder`; its files must have the lengths that the manifest says.
+    /// Loads the snapshot in `dir`, and checks its files' lengths against the manifest.
     ///
     /// # Errors
-    /// If a file is missing or has another length, or the manifest is refused.
+    /// If the manifest is invalid, or a file is missing or has the wrong length.
     pub fn load(dir: &Path) -> Result<Self, SnapshotError> {
         let path = dir.join(MANIFEST);
         let bytes = std::fs::read(&path).map_err(SnapshotError::file("read", &path))?;
@@ -208,12 +195,11 @@ impl SnapshotDir {
         Ok(Self::new(dir.to_owned(), manifest))
     }
 
-    /// What it covers, and its files.
     pub fn manifest(&self) -> &SnapshotManifest {
         &self.0.manifest
     }
 
-    /// The content of its files but for those with the numbers `without`, in pieces of at most `chunk_bytes`. Blocking.
+    /// Iterates over the files in chunks of at most `chunk_bytes`, skipping the file indexes in `skip`. Reads block.
     pub fn chunks(&self, chunk_bytes: usize, skip: &[u32]) -> SnapshotChunks {
         SnapshotChunks {
             snapshot: self.clone(),
@@ -226,12 +212,10 @@ impl SnapshotDir {
         }
     }
 
-    /// Where its manifest is.
     pub fn manifest_path(&self) -> PathBuf {
         self.0.dir.join(MANIFEST)
     }
 
-    /// Where its file `name` is.
     pub fn file_path(&self, name: &str) -> PathBuf {
         self.files_dir().join(name)
     }
@@ -244,13 +228,13 @@ impl SnapshotDir {
         self.0.dir.join(FILES)
     }
 
-    /// The folder goes with the last handle.
+    /// Schedules the directory for deletion when the last handle is dropped.
     pub(crate) fn mark_for_deletion(&self) {
         self.0.delete_on_drop.store(true, Ordering::Relaxed);
     }
 }
 
-/// Name of the folder of a snapshot as of `last`.
+/// Returns the directory name, `INDEX-TERM-NODE`, of a snapshot that ends at `last`.
 pub(crate) fn dir_name(last: Option<&LogId>) -> String {
     let (index, term, node) = last.map_or((0, 0, 0), |last| {
         (last.index, last.leader_id.term, last.leader_id.node_id)
@@ -258,8 +242,8 @@ pub(crate) fn dir_name(last: Option<&LogId>) -> String {
     format!("{index}-{term}-{node}")
 }
 
-/// Reads the files of a snapshot from first to last. Ends after the first error: also if a file is not what it was when the snapshot was
-/// made, for a disk forgets.
+/// Iterates over the chunks of a snapshot's files, in manifest order. Verifies each file's checksum to catch disk
+/// corruption, and stops after the first error.
 #[derive(Debug)]
 pub struct SnapshotChunks {
     snapshot: SnapshotDir,
@@ -324,7 +308,6 @@ impl SnapshotChunks {
     }
 }
 
-/// A file of this node is not what was written.
 fn corruption_error(path: &Path) -> io::Error {
     let detail = format!(
         "{} is damaged; empty the data directory of this node, so that it joins as a new member",
@@ -333,7 +316,7 @@ fn corruption_error(path: &Path) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, detail)
 }
 
-/// Writes the manifest into `folder`, whose files are in place, and makes all of it durable.
+/// Completes a snapshot whose files are in place: syncs their directory, then durably writes the manifest.
 pub(crate) fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), SnapshotError> {
     let files = dir.join(FILES);
     durable::sync_dir(&files).map_err(SnapshotError::file("sync", &files))?;

@@ -1,4 +1,6 @@
-//! The open state, shared by the state machine, readers and snapshots.
+//! The open state, shared by the state machine, readers and snapshot code.
+//!
+//! After each batch the state machine atomically swaps in a new `VisibleState`, so readers never wait for a writer.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,21 +28,22 @@ use crate::model::log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
-/// Every namespace by its path, in memory: each request needs some.
+/// All config namespaces by path. Kept in memory, because every request needs some of them.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
-/// One state that readers may see: database, namespaces and position that belong together.
+/// The state that readers see: the database, with the in-memory data and applied position that belong to it.
 pub(crate) struct VisibleState {
     pub(crate) generation: Arc<Generation>,
     pub(crate) namespaces: Arc<NamespaceMap>,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
-    /// Those that callers have shown, by the digest of their text. States share them until one changes a key.
+    /// Cache of the API keys that callers have presented, by token digest. Carried over until an entry changes an API
+    /// key.
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     pub(crate) applied: AppliedRow,
 }
 
 impl VisibleState {
-    /// What `generation` holds.
+    /// Loads the namespaces, cluster record and applied position from `generation`.
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.applied()?;
         let mut namespaces = NamespaceMap::new();
@@ -72,13 +75,13 @@ impl VisibleState {
     }
 }
 
-/// What state machine, readers and snapshot builders share.
+/// Everything that the state machine, readers and snapshot code share.
 pub(crate) struct SharedState {
     visible: ArcSwap<VisibleState>,
     position: watch::Sender<Option<LogPosition>>,
     /// The newest snapshot.
     pub(crate) snapshot: Mutex<Option<SnapshotDir>>,
-    /// What there is of a snapshot that came in part; none once a whole one is there.
+    /// The files of an interrupted transfer. Cleared once a complete snapshot is stored.
     pub(crate) partial_snapshot: Mutex<Option<PartialSnapshot>>,
     /// Held while a snapshot is built or installed, which may take seconds.
     pub(crate) snapshot_lock: Mutex<()>,
@@ -88,12 +91,12 @@ pub(crate) struct SharedState {
     pub(crate) cache: Cache,
     pub(crate) counters: Arc<Counters>,
     pub(crate) fault: FaultHandle,
-    /// Who looks on while entries are applied.
+    /// Notified as entries are applied, for metrics and traces.
     pub(crate) observer: ObserverSlot,
     _lock: Arc<DataDirLock>,
 }
 
-/// What the state is opened with.
+/// The arguments of [`SharedState::new`].
 pub(crate) struct StateOpenArgs {
     pub(crate) state_dir: PathBuf,
     pub(crate) snapshots_dir: PathBuf,
@@ -105,7 +108,8 @@ pub(crate) struct StateOpenArgs {
 }
 
 impl SharedState {
-    /// What was read. A node whose state is damaged must not go on beside others whose state is not: whoever sees it raises the fault.
+    /// Returns `read` unchanged, and raises a storage fault if it failed because of corruption. A node with a corrupt
+    /// state must not keep serving next to healthy ones.
     pub(crate) fn fault_on_corruption<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         read.inspect_err(|error| {
             if error.is_damage() {
@@ -141,12 +145,12 @@ impl SharedState {
         })
     }
 
-    /// The state that readers see now.
+    /// Returns the state that readers currently see.
     pub(crate) fn visible(&self) -> Arc<VisibleState> {
         self.visible.load_full()
     }
 
-    /// Lets readers see `state`.
+    /// Makes `state` visible to readers, and notifies the watchers of the applied position.
     pub(crate) fn set_visible(&self, state: VisibleState) {
         let position = state.position();
         self.visible.store(Arc::new(state));
@@ -157,7 +161,6 @@ impl SharedState {
         self.position.subscribe()
     }
 
-    /// Opens the generation in `folder`.
     pub(crate) fn open_generation(&self, dir: &Path) -> Result<Generation, GenerationError> {
         Generation::open(dir, &self.options, &self.cache)
     }

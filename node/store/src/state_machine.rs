@@ -1,4 +1,13 @@
-//! The replicated state on RocksDB: applies committed entries in chunks, one batch a chunk, and answers who proposed.
+//! The Raft state machine, which applies committed entries to the state in RocksDB.
+//!
+//! Entries are applied in batches:
+//!
+//! 1. Each proposal is decoded and passed to the rules in `confman_core::apply`.
+//! 2. Its changes go into an in-memory overlay, where later entries of the batch can read them.
+//! 3. The overlay and the applied position are written in one atomic RocksDB batch.
+//! 4. The new state becomes visible to readers, and each proposer receives its result.
+//!
+//! Any error raises a storage fault, which stops the node.
 
 mod overlay;
 mod replay;
@@ -29,13 +38,13 @@ use crate::snapshot_dir::{Snapshot, SnapshotDir};
 use crate::state::{SharedState, VisibleState};
 use crate::view::rows::View;
 
-/// Most entries that one batch takes: bounds how long the first of them waits for its answer, and how long apply holds
-/// its thread.
+/// Maximum entries per batch. Bounds how long the first entry waits for its result, and how long apply blocks its
+/// thread.
 const MAX_BATCH_ENTRIES: usize = 256;
-/// Bytes after which a batch is written.
+/// A batch is written once its changes reach this size.
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
-/// Why a committed entry could not be applied. Each of these stops the node: skipping the entry would make it differ.
+/// An error while applying a committed entry. Always fatal, because skipping the entry would make this replica diverge.
 #[derive(Debug, thiserror::Error)]
 enum ApplyError {
     #[error("failed to decode the proposal at index {index}")]
@@ -52,13 +61,13 @@ enum ApplyError {
     Diverged(#[from] Diverged),
 }
 
-/// Entries of one batch.
+/// Entries that have been evaluated but not yet written, with their changes and results.
 struct ApplyBatch {
     started: Instant,
     view: View<Overlay>,
     applied: AppliedRow,
     results: Vec<(Option<ApplyResponder<TypeConfig>>, EntryResult)>,
-    /// Nobody is left that could be right instead.
+    /// True during an offline recovery, when there is no majority to compare the replica hash with.
     is_recovery: bool,
 }
 
@@ -73,7 +82,7 @@ impl ApplyBatch {
         }
     }
 
-    /// For what is left of a cluster.
+    /// Creates a batch for an offline recovery, which skips the divergence check.
     fn for_recovery(base: Arc<VisibleState>) -> Self {
         Self {
             is_recovery: true,
@@ -85,6 +94,7 @@ impl ApplyBatch {
         self.results.len() >= MAX_BATCH_ENTRIES || self.view.batch_bytes() >= MAX_BATCH_BYTES
     }
 
+    /// Runs the rules on `entry`, and stages its changes and its result.
     fn add(
         &mut self,
         entry: Entry,
@@ -133,6 +143,7 @@ impl ApplyBatch {
         Ok(())
     }
 
+    /// Writes the batch, makes it visible to readers, and then sends each proposer its result.
     fn commit(self, shared: &SharedState) -> Result<(), ApplyError> {
         let visible = self.view.commit(self.applied).map_err(ApplyError::Write)?;
         shared.set_visible(visible);
@@ -146,7 +157,7 @@ impl ApplyBatch {
     }
 }
 
-/// The state machine that openraft drives.
+/// openraft's `RaftStateMachine`, backed by the state database.
 pub struct StateMachine {
     shared: Arc<SharedState>,
 }

@@ -1,4 +1,4 @@
-//! Counters and sizes of the store for metrics and for the snapshot trigger. All getters are cheap.
+//! The store's counters and sizes, for metrics and for deciding when to snapshot. All getters are cheap.
 
 use std::ffi::CStr;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use crate::apply_observer::ApplyObserver;
 use crate::counters::Counters;
 use crate::state::SharedState;
 
-/// Size of the files that large values are in.
+/// The RocksDB property for the total size of blob files, which hold large values.
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
 
-/// Numbers for metrics. Cheap to clone.
+/// A handle to the store's counters and sizes. Cheap to clone.
 #[derive(Clone)]
 pub struct StoreStats {
     pub(crate) counters: Arc<Counters>,
@@ -26,17 +26,17 @@ pub struct StoreStats {
 }
 
 impl StoreStats {
-    /// Lets `observer` look on while entries are applied; only the first one given does.
+    /// Registers a callback that is notified as entries are applied. Only the first registration takes effect.
     pub fn observe_applies(&self, observer: ApplyObserver) {
         self.state.observer.set(observer);
     }
 
-    /// What the last comparison of the replicas noted here; none before the first.
+    /// Returns this replica's hash from the last replica comparison, or `None` before the first.
     pub fn checkpoint(&self) -> Option<Checkpoint> {
         self.state.visible().applied.replica_hash.checkpoint.clone()
     }
 
-    /// Bytes of log entries written since the newest snapshot; an estimate right after a start.
+    /// Bytes of log entries appended since the newest snapshot. Only an estimate after a restart.
     pub fn log_bytes_since_snapshot(&self) -> u64 {
         let at_snapshot = self.counters.log_bytes_at_snapshot.load(Ordering::Relaxed);
         self.counters
@@ -45,37 +45,37 @@ impl StoreStats {
             .saturating_sub(at_snapshot)
     }
 
-    /// Batches that the log wrote and synced.
+    /// Number of batches that the log has written and synced.
     pub fn synced_batches(&self) -> u64 {
         self.counters.synced_batches.load(Ordering::Relaxed)
     }
 
-    /// Syncs of the log's WAL as RocksDB itself counts them.
+    /// Number of syncs of the log's WAL, as counted by RocksDB.
     pub fn wal_syncs(&self) -> u64 {
         self.log_options.get_ticker_count(Ticker::WalFileSynced)
     }
 
-    /// Entries handed to the log.
+    /// Number of entries appended to the log, whether or not they are durable yet.
     pub fn appended_entries(&self) -> u64 {
         self.counters.appended_entries.load(Ordering::Relaxed)
     }
 
-    /// Entries that the log has made durable.
+    /// Number of entries that the log has synced.
     pub fn flushed_entries(&self) -> u64 {
         self.counters.flushed_entries.load(Ordering::Relaxed)
     }
 
-    /// Bytes of entries that wait for the disk.
+    /// Bytes of entries waiting to be synced.
     pub fn queued_bytes(&self) -> u64 {
         self.counters.queued_bytes.load(Ordering::Relaxed)
     }
 
-    /// Index up to which the log is on the disk of this node.
+    /// Highest log index that is synced on this node.
     pub fn durable_index(&self) -> u64 {
         self.counters.durable_index.load(Ordering::Relaxed)
     }
 
-    /// How long the disk has been at what it writes for the log now; zero if that is nothing.
+    /// How long the log's current disk write has been running, or zero if none is.
     pub fn current_write_duration(&self) -> Duration {
         let since = *self.counters.write_started_at.lock();
         since.map_or(Duration::ZERO, |since| since.elapsed())
@@ -86,7 +86,7 @@ impl StoreStats {
         self.counters.tail_bytes.load(Ordering::Relaxed)
     }
 
-    /// Memory of RocksDB: write buffers of both databases, table readers, and the shared block cache.
+    /// RocksDB's memory: the write buffers and table readers of both databases, and the shared block cache.
     pub fn rocksdb_memory_bytes(&self) -> u64 {
         let generation = self.state.visible().generation.clone();
         let memory_of = |database: &DB| {
@@ -96,12 +96,12 @@ impl StoreStats {
         memory_of(&self.log) + memory_of(generation.database()) + sum_property(&self.log, properties::BLOCK_CACHE_USAGE)
     }
 
-    /// Bytes of the log's tables on disk, WAL not counted.
+    /// Size of the log's SST files, excluding the WAL.
     pub fn log_disk_bytes(&self) -> u64 {
         sum_property(&self.log, properties::TOTAL_SST_FILES_SIZE)
     }
 
-    /// Bytes of the state's tables and large values on disk, snapshots not counted (they share most files).
+    /// Size of the state's SST and blob files. Excludes snapshots, which share most of these files.
     pub fn state_disk_bytes(&self) -> u64 {
         let generation = self.state.visible().generation.clone();
         sum_property(generation.database(), properties::TOTAL_SST_FILES_SIZE)
@@ -109,7 +109,7 @@ impl StoreStats {
     }
 }
 
-/// A number that RocksDB keeps, summed over the families; 0 if it does not know.
+/// Sums an integer RocksDB property over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
     let families = [crate::keys::LOG, crate::keys::META]
         .into_iter()

@@ -1,4 +1,4 @@
-//! For tests inside of this crate: a store whose state is written without the rules.
+//! Helpers for this crate's unit tests: write to the state without running the rules, and crash a child process.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
@@ -14,12 +14,12 @@ use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::view::rows::View;
 use crate::{Options, Store};
 
-/// Opens the store in `folder` with the defaults.
+/// Opens the store in `dir` with default options.
 pub(crate) fn open(dir: &Path) -> Store {
     crate::open(dir, &Options::default()).expect("the folder opens")
 }
 
-/// Id of entry `index` written by the leader of term 3, node 1.
+/// Returns the ID of entry `index` in term 3, led by node 1.
 pub(crate) fn log_id(index: u64) -> LogId {
     LogId {
         leader_id: CommittedLeaderId { term: 3, node_id: 1 },
@@ -27,7 +27,7 @@ pub(crate) fn log_id(index: u64) -> LogId {
     }
 }
 
-/// Appends blank entries until the log of `store` ends at `index`, durably.
+/// Durably appends blank entries until the log ends at `index`.
 pub(crate) async fn append_up_to(store: &mut Store, index: u64) {
     let last = store
         .log
@@ -58,7 +58,7 @@ pub(crate) fn write(store: &Store, index: u64, changes: Vec<Change>) {
     shared.set_visible(view.commit(applied).expect("the state can be written"));
 }
 
-/// Every row of the state.
+/// Returns every row of the state.
 pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
     let state = store.stats.state.visible();
     let mut found = Vec::new();
@@ -77,7 +77,7 @@ pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
     found
 }
 
-/// Runs the test `name` of this crate in a process of its own that dies at `step`, with `folder` to work in.
+/// Runs the test `name` in a child process that works in `dir` and aborts at the crash point `step`.
 pub(crate) fn run_crashing_child(name: &str, step: &str, dir: &Path) -> ExitStatus {
     let binary = std::env::current_exe().expect("the test knows its own program");
     Command::new(binary)
@@ -89,7 +89,7 @@ pub(crate) fn run_crashing_child(name: &str, step: &str, dir: &Path) -> ExitStat
         .status
 }
 
-/// The folder to work in, if this is such a process.
+/// Returns the working directory if this process is such a child, otherwise `None`.
 pub(crate) fn child_dir() -> Option<PathBuf> {
     std::env::var_os("CONFMAN_STORE_CHILD").map(PathBuf::from)
 }

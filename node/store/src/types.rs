@@ -1,4 +1,4 @@
-//! The types that openraft is configured with, and short names for its generic ones.
+//! Re-exports the store's openraft type configuration and type aliases.
 
 pub use crate::compat::types::*;
 pub use crate::model::{

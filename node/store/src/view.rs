@@ -1,4 +1,7 @@
-//! What readers see: live values, versions, requests, namespaces and the audit, without ever waiting for a writer.
+//! Read access to the state: live values, versions, requests, namespaces and the audit log. Never waits for a writer.
+//!
+//! `StateReader` serves single lookups directly. `StateReader::read` gives a consistent view for lists and for reads
+//! that span several rows.
 
 mod audit;
 mod effective;
@@ -32,7 +35,6 @@ use crate::keys::{self, Family};
 use crate::model::NodeId;
 use crate::state::{NamespaceMap, SharedState, VisibleState};
 
-/// Most API keys that stay in memory.
 const MAX_CACHED_API_KEYS: usize = 10_000;
 
 /// Reads the replicated state. Cheap to clone.
@@ -41,18 +43,18 @@ pub struct StateReader {
     shared: Arc<SharedState>,
 }
 
-/// Rows of one moment, of however many tables.
+/// Reads rows from one RocksDB snapshot, so that they are consistent across column families.
 pub struct SnapshotRows<'r> {
     shared: &'r SharedState,
     state: &'r VisibleState,
-    /// Taken with the first row: namespaces are in memory, and some readers look at no more.
+    /// Taken lazily on the first row read, because some readers need only the in-memory namespaces.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
 }
 
-/// The whole state at one moment: what the rules read, and lists.
+/// A consistent view of the whole state, which supports the rules' lookups and paged lists.
 pub type SnapshotView<'r> = View<SnapshotRows<'r>>;
 
-/// Rows as they are now, each look-up on its own.
+/// Reads the latest rows without a snapshot, so two lookups may see different states.
 struct LatestRows<'r> {
     shared: &'r SharedState,
     state: Arc<VisibleState>,
@@ -130,12 +132,12 @@ impl<'r> SnapshotRows<'r> {
 }
 
 impl SnapshotView<'_> {
-    /// Every namespace at this moment.
+    /// Returns all namespaces in this view.
     pub fn namespaces(&self) -> &Arc<NamespaceMap> {
         &self.0.state.namespaces
     }
 
-    /// Position of the last entry that this state is sure to contain.
+    /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
     pub fn applied(&self) -> Option<LogPosition> {
         self.0.state.position()
     }
@@ -146,17 +148,17 @@ impl StateReader {
         Self { shared }
     }
 
-    /// Position of the last applied entry that reads see.
+    /// Returns the position of the last applied entry that is visible to reads.
     pub fn applied(&self) -> Option<LogPosition> {
         self.shared.visible().position()
     }
 
-    /// Follows [`Self::applied`].
+    /// Subscribes to changes of [`Self::applied`].
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.shared.watch_position()
     }
 
-    /// Reads several rows that agree with each other. Blocking, but only for as long as `read` takes.
+    /// Runs `read` on a consistent view of the state. Blocks only for as long as `read` takes.
     pub fn read<T>(&self, read: impl FnOnce(&SnapshotView<'_>) -> T) -> T {
         let state = self.shared.visible();
         let rows = SnapshotRows {
@@ -174,7 +176,7 @@ impl StateReader {
         })
     }
 
-    /// The live version of a key: from memory if it was read lately, else one look-up, two for a large value.
+    /// Returns a key's live version from the cache. A miss costs one lookup, or two for a large value.
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Arc<Version>>, ReadError> {
         let view = self.latest_view();
         let cache = view.0.state.generation.live_values();
@@ -190,7 +192,6 @@ impl StateReader {
         Ok(live)
     }
 
-    /// One version of a key.
     pub fn version(
         &self,
         namespace: &NamespacePath,
@@ -200,12 +201,11 @@ impl StateReader {
         self.latest_view().version(namespace, key, number)
     }
 
-    /// One publish request.
     pub fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
         self.latest_view().request(id)
     }
 
-    /// The API key whose text has the digest `hash`, also when it has ended: from memory if it was shown before.
+    /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked. Found keys are cached.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<Arc<ApiKeyRecord>>, ReadError> {
         let view = self.latest_view();
         let cache = &view.0.state.api_keys;
@@ -223,32 +223,32 @@ impl StateReader {
         Ok(found)
     }
 
-    /// The cluster record; none before bootstrap, and the same allocation as long as it does not change.
+    /// Returns the cluster record, or `None` before bootstrap. The `Arc` stays the same until the record changes.
     pub fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.shared.visible().cluster.clone()
     }
 
-    /// The cluster version: what came with a later one may not be written yet.
+    /// Returns the cluster version. Commands and formats of later versions may not be written yet.
     pub fn cluster_version(&self) -> u16 {
         self.cluster().map_or(FIRST_VERSION, |cluster| cluster.version)
     }
 
-    /// True if the node `id` was a member and is not any more: it never can be again.
+    /// Returns true if node `id` was removed from the cluster, and so may never rejoin.
     pub fn was_removed(&self, id: NodeId) -> bool {
         self.shared.visible().applied.removed.contains(&id)
     }
 
-    /// Up to which entry the member `id` had the log when the replicas were last compared; 0 if nobody looked.
+    /// Returns the durable log index of member `id` as of the last replica comparison, or 0 if none was recorded.
     pub fn durable_index_of(&self, id: NodeId) -> u64 {
         self.shared.visible().applied.kept.get(&id).copied().unwrap_or(0)
     }
 
-    /// Every namespace, from memory.
+    /// Returns all namespaces, without reading the disk.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
         Arc::clone(&self.shared.visible().namespaces)
     }
 
-    /// One namespace, from memory.
+    /// Returns the namespace at `path`, without reading the disk.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
         self.shared.visible().namespaces.get(path).cloned()
     }

@@ -1,4 +1,4 @@
-//! The audit over HTTP and on the command line: filters, exports, stubs, and every alteration of an export.
+//! Tests the audit trail over HTTP and the CLI: filters, exports, redacted stubs and tamper detection.
 
 use std::io::Write as _;
 use std::process::{Command, Stdio};
@@ -14,7 +14,8 @@ use crate::process::NODE_BINARY;
 use crate::status::start_admin_cluster;
 use crate::workflow::{APPS, publish};
 
-/// `/apps`, which the reader and the stranger read, and `/hidden`, which only the reader does: an admin of `/`.
+/// Starts a cluster with `/apps`, readable by both API keys, and `/hidden`, readable only by the reader key (a root
+/// admin).
 async fn setup() -> Cluster {
     let cluster = start_admin_cluster(Settings::nodes(1)).await;
     let node_client = cluster.operator_client(0);
@@ -248,7 +249,7 @@ async fn verify_command_reports_bad_line_and_possible_truncation() {
     );
 }
 
-/// Runs the program with `input`; its status and all that it printed.
+/// Runs `confman-node` with `input` on stdin. Returns its exit code and combined stdout and stderr.
 fn run(arguments: &[&str], input: &str) -> (Option<i32>, String) {
     let mut command = Command::new(NODE_BINARY);
     command.args(arguments).stdin(Stdio::piped());
@@ -258,7 +259,7 @@ fn run(arguments: &[&str], input: &str) -> (Option<i32>, String) {
         .spawn()
         .expect("the program starts");
     let mut standard_input = child.stdin.take().expect("standard input is a pipe");
-    // A program that has seen enough hangs up.
+    // The process may exit before it has read all input.
     let _ = standard_input.write_all(input.as_bytes());
     drop(standard_input);
     let output = child.wait_with_output().expect("the program ends");

@@ -1,4 +1,4 @@
-//! Audit pages with `values=true`.
+//! Tests audit pages requested with `values=true`.
 
 use std::time::Duration;
 

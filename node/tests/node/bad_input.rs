@@ -1,4 +1,4 @@
-//! What is wrong is refused with a problem that names the field and the limit, and changes nothing.
+//! Tests that invalid input changes nothing and is rejected with a problem that names the field and the limit.
 
 use reqwest::Method;
 
@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::send_raw;
 use crate::workflow::APPS;
 
-/// Method, path, what type of problem, which field.
+/// Each case is (path, expected problem type, expected field).
 const INVALID_READS: &[(&str, &str, &str)] = &[
     ("/api/v1/config/apps/../secret", "invalid-path", "path"),
     ("/api/v1/config/apps//key", "invalid-path", "path"),
@@ -55,7 +55,7 @@ const INVALID_READS: &[(&str, &str, &str)] = &[
     ("/health/ready?level=maybe", "invalid-parameter", "level"),
 ];
 
-/// Media type, body, type of problem, field.
+/// Each case is (media type, body, expected problem type, expected field).
 const INVALID_WRITES: &[(&str, &str, &str, &str)] = &[
     ("application/json", "{", "invalid-body", "value"),
     ("application/json", "", "invalid-body", "value"),
@@ -79,7 +79,7 @@ pub(crate) async fn audit_event_count(cluster: &Cluster) -> usize {
     cluster.api(0).get("/audit/apps").await.item_fields("id").len()
 }
 
-/// Sends a request line as it is: clients like to tidy paths up.
+/// Sends `path` verbatim, since HTTP clients normalise paths.
 fn raw_get(cluster: &Cluster, path: &str) -> (u16, serde_json::Value) {
     let key = &cluster.reader_key;
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\nconnection: close\r\n\r\n");
@@ -226,7 +226,7 @@ async fn oversized_chunked_body_and_headers_are_rejected() {
     cluster.wait_ready(0).await;
 }
 
-/// What is refused before its body was read: the route, the key, the length.
+/// Requests rejected before their body is read, because of the route, key or length: (path, headers, status).
 const EARLY_REJECTIONS: &[(&str, &str, u16)] = &[
     ("/nowhere", "", 404),
     ("/api/v1/config/apps/colour", "x-api-key: wrong\r\n", 401),
@@ -243,7 +243,7 @@ async fn early_rejection_reaches_client_still_sending_body() {
         let headers = headers.replace("KEY", &key);
         let length = body.len();
         let head = format!("PUT {path} HTTP/1.1\r\nhost: x\r\n{headers}content-length: {length}\r\n\r\n");
-        // Without `connection: close`: the connection is still good for the next request.
+        // No `connection: close` here, to check that the connection remains usable.
         let mut request = [head.as_bytes(), body.as_slice()].concat();
         request.extend_from_slice(b"GET /health HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
         let responses = send_raw(&cluster.http_address(0), &request);

@@ -1,4 +1,4 @@
-//! A cluster comes into being exactly once.
+//! Tests that a cluster is bootstrapped exactly once.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::InitialiseRequest;
@@ -18,7 +18,7 @@ fn problem(error: ClientError) -> Problem {
     }
 }
 
-/// Asserts that bootstrapping with `body` is refused with a problem of this kind that names `field`.
+/// Asserts that bootstrapping with `body` fails with a problem of type `kind` that names `field`.
 async fn assert_rejected(node_client: &OperatorClient, body: &InitialiseRequest, kind: ProblemType, field: &str) {
     let rejected = problem(node_client.initialise(body).await.expect_err("it is refused"));
     assert_eq!((rejected.kind(), rejected.field.as_deref()), (Some(kind), Some(field)));
@@ -41,7 +41,7 @@ async fn bootstrap_waits_for_all_members_and_is_idempotent() {
     wrong_token.token = "guessed".to_owned();
     assert_rejected(&node_client, &wrong_token, ProblemType::Forbidden, "token").await;
 
-    // The members are asked in order, so that the one before the missing one must answer.
+    // Members are contacted in order, so node 1 must be up for the error to name node 2.
     let other = cluster.operator_client(1);
     eventually("the second node answers", async || other.status().await).await;
     let body = cluster.bootstrap_request();
@@ -120,14 +120,14 @@ async fn empty_volume_at_member_address_cannot_impersonate_member() {
     let fresh = eventually("the node answers", async || node_client.status().await).await;
     assert_ne!(fresh.node_id, old_id, "a lost volume is a new node");
 
-    // The others go on writing, and dial the address; the newcomer must not take the old one's place.
+    // The others keep writing and dialling this address. The empty node must not be taken for the old member.
     crate::workflow::declare_apps(&cluster).await;
     let rejection = format!("node id \\\"{old_id}\\\" is not");
     cluster.wait_logged(cluster.leader().await, &rejection).await;
     let status = node_client.status().await.expect("the status is served");
     assert_eq!((status.cluster_id, status.last_log_index), (None, 0));
 
-    // Nor can it be told to begin anew while the others have their cluster.
+    // It also cannot bootstrap a new cluster while the other members have one.
     let mut body = cluster.bootstrap_request();
     let own = cluster.peer_address(follower);
     body.members.retain(|address| *address != own);

@@ -1,4 +1,5 @@
-//! A secret is planted everywhere that one can be written, and then looked for in everything that comes out.
+//! Canary test for secret leaks: writes known secrets through every write route, then searches all outputs and files
+//! for them.
 
 use std::path::Path;
 
@@ -14,11 +15,11 @@ use crate::streams::WatchRequest;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-/// Sealed before it enters the log.
+/// Encrypted before it enters the log.
 const ENCRYPTED: &str = "canary-kestrel-7f3a";
-/// Kept as it is, shown to who reads the key alone.
+/// Stored in plain text, but returned only by a read of its key.
 const SENSITIVE: &str = "canary-merlin-19be";
-/// Refused by the schema, each under one of the keys above.
+/// Values that violate the schema: one for the encrypted key, one for the sensitive key.
 const REJECTED: [&str; 2] = ["canary-hobby-c0d4", "canary-harrier-5e11"];
 
 async fn setup() -> Cluster {
@@ -30,13 +31,13 @@ async fn setup() -> Cluster {
     cluster
 }
 
-/// Gives the nodes of `cluster` one sealing key, which has 32 times this byte.
+/// Replaces the cluster's encryption keys with one key made of `byte` repeated 32 times.
 fn set_encryption_key(cluster: &Cluster, name: &str, byte: u8) {
     let key = base64::engine::general_purpose::STANDARD.encode([byte; 32]);
     std::fs::write(cluster.encryption_keys_path(), format!("{name}:{key}\n")).expect("the key can be written");
 }
 
-/// A namespace whose schema makes secrets of its keys.
+/// Creates a namespace whose schema marks `sealed` as encrypted and `masked` as sensitive.
 async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
     let schema = json!({"properties": {
         "sealed": {"x-confman-encrypted": true, "type": "string", "pattern": "^canary-kestrel"},
@@ -47,7 +48,7 @@ async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
     cluster.api(0).post("/namespaces", body).await.assert_status(201);
 }
 
-/// Whether a file below `folder` has these bytes.
+/// Whether any file under `dir` contains `bytes`.
 fn is_on_disk(dir: &Path, bytes: &[u8]) -> bool {
     let entries = std::fs::read_dir(dir).expect("the folder can be read");
     entries.map(|entry| entry.expect("an entry").path()).any(|path| {
@@ -105,7 +106,7 @@ async fn secrets_never_leak_into_outputs_or_files() {
         again.assert_status(201);
         assert_eq!(again.json()["sensitive"], true, "{}", again.text);
         outputs.push((format!("request for the {key} that is live"), again.text));
-        // Refused by the schema, by the precondition, and for want of approval.
+        // Rejections must not echo the secret either: first a schema violation, then a missing approval.
         let rejected = api.put(&path, wrong).await;
         rejected.assert_status(422);
         outputs.push((format!("violation of {key}"), rejected.text));
@@ -144,7 +145,7 @@ async fn secrets_never_leak_into_outputs_or_files() {
     }
     let metrics = scrape(&cluster, 0).await;
     outputs.push(("metrics".to_owned(), metrics.expect("an answer").text));
-    // The four writes and the two submissions, whatever else is told.
+    // Read six events, as many as the four writes and two submissions produce.
     let mut received = 0;
     while received < 6 {
         let event = stream.next().await.expect("the stream goes on");
@@ -153,7 +154,7 @@ async fn secrets_never_leak_into_outputs_or_files() {
     }
     outputs.push(("log".to_owned(), cluster.log(0)));
     assert_no_secrets(&outputs);
-    // Log, state and snapshots; what is only sensitive is there, which shows that the search finds what there is.
+    // Search the log, state and snapshots. Finding the merely sensitive value proves that the search works.
     let dir = cluster.data_dir(0);
     eventually("the state is on disk", async || {
         is_on_disk(&dir, SENSITIVE.as_bytes()).then_some(()).ok_or("not yet")
@@ -171,7 +172,7 @@ async fn backup_stays_encrypted_and_needs_original_key() {
     let settings = Settings::nodes(1).direct_writes();
     let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
     create_vault(&old, "/vault", json!({"requireApproval": false, "minApprovers": 1})).await;
-    // One version in the snapshot, and one in the log behind it.
+    // Put one version in the snapshot and one in the log after it.
     for when in ["early", "late"] {
         for (key, secret) in [("sealed", ENCRYPTED), ("masked", SENSITIVE)] {
             let value = json!(format!("{secret}-{when}"));
@@ -186,7 +187,7 @@ async fn backup_stays_encrypted_and_needs_original_key() {
     let dir = backups.path().join(old.id.as_str()).join(backup.name);
     assert!(!is_on_disk(&dir, ENCRYPTED.as_bytes()), "the backup tells a secret");
     for part in ["snapshot", "log"] {
-        // What is only sensitive is there, which shows that the search finds what there is.
+        // Finding the merely sensitive value proves that the search works.
         let content = std::fs::read(dir.join(part)).map(|bytes| contains(&bytes, SENSITIVE.as_bytes()));
         let is_there = content.unwrap_or_else(|_| is_on_disk(&dir.join(part), SENSITIVE.as_bytes()));
         assert!(is_there, "{part}");

@@ -1,4 +1,5 @@
-//! A node that was away catches up: from the log where it still is, from a snapshot where it is not.
+//! Tests that a lagging node catches up from the log, or from a snapshot if the log has been purged. Also provides
+//! helpers for direct writes.
 
 use std::fs;
 use std::os::unix::fs::FileExt as _;
@@ -14,19 +15,19 @@ use crate::process::NODE_BINARY;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-/// Writes `key` directly, whatever comes of it.
+/// Writes `key` in `/apps` directly, without checking the response.
 pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> HttpResponse {
     cluster.api(index).put_text(&format!("/config/apps/{key}"), text).await
 }
 
-/// Writes `key` directly and gives the log index of the write.
+/// Writes `key` in `/apps` directly and returns the log index of the write.
 pub(crate) async fn write(cluster: &Cluster, index: u8, key: &str, text: &str) -> u64 {
     let written = try_write(cluster, index, key, text).await;
     written.assert_status(200);
     written.index()
 }
 
-/// A cluster where the reader key may write directly to `/apps`.
+/// Starts a cluster in which the reader key may write directly to `/apps`.
 pub(crate) async fn cluster(settings: Settings) -> Cluster {
     let cluster = Cluster::running(settings.direct_writes()).await;
     cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
@@ -81,7 +82,7 @@ async fn lagging_node_installs_snapshot_when_log_is_purged() {
         let read = async |node| cluster.api(node).get(&path).await.text;
         assert_eq!(read(leader).await, read(follower).await, "{key} is the same on both");
     }
-    // It keeps what it was given, and goes on from there.
+    // The installed snapshot survives a restart, and replication continues from it.
     cluster.kill(follower);
     let last = write(&cluster, leader, "after", "x").await;
     cluster.start_node(follower);
@@ -102,12 +103,12 @@ async fn write_on_follower_sees_preceding_write_on_leader() {
     }
 }
 
-/// Waits until the log of `node` begins after `index`.
+/// Waits until `node` has purged its log beyond `index`.
 async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
     wait_metric(cluster, node, "confman_raft_purged_index", |purged| purged > index).await;
 }
 
-/// Changes a byte in each snapshot of a data folder, and none in its state.
+/// Corrupts one byte of each snapshot in a data directory, leaving the live state intact.
 fn corrupt_snapshots(dir: &Path) {
     for snapshot in fs::read_dir(dir.join("snapshots")).expect("there are snapshots") {
         let path = snapshot.expect("it can be listed").path().join("files/CURRENT");
@@ -125,7 +126,7 @@ async fn leader_with_corrupt_snapshot_transfers_leadership() {
     for number in 0..10 {
         write(&cluster, leader, &format!("key-{number}"), "x").await;
     }
-    // It alone brings a snapshot about, so no further one takes the place of that.
+    // Only this write triggers a snapshot, so no later one replaces the corrupted snapshot.
     let last = write(&cluster, leader, "large", &"v".repeat(70_000)).await;
     wait_purged(&cluster, leader, missed).await;
     corrupt_snapshots(&cluster.data_dir(leader));
@@ -140,7 +141,7 @@ async fn oversized_log_is_purged_after_restart() {
     let mut cluster = cluster(Settings::nodes(1)).await;
     let first = write(&cluster, 0, "marker", "begin").await;
     write(&cluster, 0, "large", &"v".repeat(900_000)).await;
-    // That an entry is committed is noted with the next one.
+    // An entry's commit is persisted only with the next entry.
     write(&cluster, 0, "marker", "end").await;
     cluster.kill(0);
     cluster.set_binary_and_env(Path::new(NODE_BINARY), "CONFMAN_SNAPSHOT_LOG_BYTES", "65536");

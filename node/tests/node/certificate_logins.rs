@@ -1,4 +1,4 @@
-//! People who log in with a client certificate, through a whole node.
+//! Tests user login with client certificates against a running node.
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::identity::Identity;
@@ -12,7 +12,7 @@ use crate::certificates::{self, TestCa, tls_client};
 use crate::cluster::{Cluster, Settings};
 use crate::wait::eventually;
 
-/// What a person shows: a certificate with its key.
+/// Issues a client certificate and key for the user `name` in `group`.
 fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> certificates::TlsIdentity {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, name);
@@ -21,7 +21,7 @@ fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> certificates::T
     issuer.sign(&params)
 }
 
-/// A cluster whose clients' port speaks TLS.
+/// A cluster that serves its public port over TLS.
 struct TlsCluster {
     cluster: Cluster,
     _dir: tempfile::TempDir,
@@ -53,10 +53,10 @@ impl TlsCluster {
         }
     }
 
-    /// A client with this login, or none.
+    /// Builds a client that presents the certificate `login`, if any.
     fn client(&self, login: Option<&certificates::TlsIdentity>) -> Client {
         let tls = tls_client(Some(&self.authority), login);
-        // A certificate is asked for in the handshake, so each call has one of its own.
+        // Client certificates are checked in the handshake, so use a new connection for each request.
         let builder = Client::builder()
             .tls_backend_preconfigured(tls)
             .pool_max_idle_per_host(0);

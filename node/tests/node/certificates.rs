@@ -1,4 +1,4 @@
-//! A CA per cluster and the certificates of its holders, as the operator makes them.
+//! Test CAs that issue node and operator certificates in the same form as the operator does.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -14,13 +14,13 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 
-/// A certificate with its key.
+/// A PEM certificate and its private key.
 pub(crate) struct TlsIdentity {
     pub(crate) certificate: String,
     pub(crate) key: String,
 }
 
-/// The CA of a cluster.
+/// A self-signed certificate authority.
 pub(crate) struct TestCa {
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
@@ -40,12 +40,12 @@ impl TestCa {
         self.issuer.pem()
     }
 
-    /// A certificate for `holder` of `cluster`, valid at `address`.
+    /// Issues a certificate for `holder` in `cluster`, valid for `address` and `localhost`.
     pub(crate) fn issue(&self, holder: CertificateRole, cluster: &ClusterId, address: IpAddr) -> TlsIdentity {
         self.issue_with(holder, cluster, address, |_| {})
     }
 
-    /// The same, but for what `change` does to it.
+    /// Like `issue`, but `customize` can edit the parameters before signing.
     pub(crate) fn issue_with(
         &self,
         holder: CertificateRole,
@@ -74,12 +74,12 @@ impl TestCa {
 }
 
 impl TlsIdentity {
-    /// Writes what `--tls-dir` holds.
+    /// Writes the files that `--tls-dir` expects.
     pub(crate) fn write(&self, dir: &Path, authority: &TestCa) {
         self.write_trusting(dir, &[authority]);
     }
 
-    /// The same, for a node that trusts several CAs.
+    /// Like `write`, but with several trusted CAs.
     pub(crate) fn write_trusting(&self, dir: &Path, authorities: &[&TestCa]) {
         std::fs::create_dir_all(dir).expect("the folder can be made");
         let trusted: String = authorities.iter().map(|authority| authority.certificate()).collect();
@@ -94,7 +94,7 @@ impl TlsIdentity {
     }
 }
 
-/// Trusts `authority` and shows `identity`, each if there is one.
+/// Builds a client configuration that trusts `authority` and presents `identity`, if given.
 pub(crate) fn tls_client(authority: Option<&TestCa>, identity: Option<&TlsIdentity>) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     if let Some(authority) = authority {

@@ -1,4 +1,4 @@
-//! Change sets over HTTP: validated together, published together, undone together.
+//! Tests that change sets submitted over HTTP are validated, published and reverted atomically.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::http::{ApiClient, HttpResponse, typed_client};
 use crate::identity::{TokenIssuer, cluster};
 use crate::streams::WatchRequest;
 
-/// Ada and Bob are root admins; `/db` has a schema, and the reader key may read it.
+/// A cluster whose root admins are Ada and Bob. `/db` has a schema and is readable by the reader key.
 struct Fixture {
     cluster: Cluster,
     ada: ApiClient,

@@ -1,4 +1,5 @@
-//! A cluster of node processes, each on a loopback address of its own so that tests never share a port.
+//! Test harness that runs a cluster of `confman-node` processes. Each node has its own loopback address, so that
+//! concurrent tests never compete for a port.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -32,19 +33,19 @@ pub(crate) const INTERNAL_PORT: u16 = 8444;
 pub(crate) const PEER_PORT: u16 = 8445;
 const METRICS_PORT: u16 = 9090;
 
-/// What differs between the clusters of tests.
+/// Configuration of a test cluster.
 #[derive(Clone)]
 pub(crate) struct Settings {
     pub(crate) nodes: u8,
-    /// Nodes beside them that are no members at first.
+    /// Number of extra nodes that are not initial members.
     pub(crate) spares: u8,
     pub(crate) workflow: Workflow,
     pub(crate) snapshot_log_bytes: u64,
     pub(crate) keep_log_entries: u64,
     pub(crate) login_failures: u32,
-    /// More variables for every node.
+    /// Extra environment variables for every node.
     pub(crate) environment: Vec<(&'static str, String)>,
-    /// A command that gets the node's command line as its last arguments, and executes it.
+    /// A wrapper command, such as `unshare`, to which the node's command line is appended.
     pub(crate) launcher: &'static [&'static str],
 }
 
@@ -56,25 +57,25 @@ impl Settings {
             workflow: Workflow::REVIEWED,
             snapshot_log_bytes: 64 << 20,
             keep_log_entries: 10_000,
-            // Tests guess from one address, many at once.
+            // Effectively unlimited, since tests make many failed logins from one address.
             login_failures: 100_000,
             environment: Vec::new(),
             launcher: &[],
         }
     }
 
-    /// With places for nodes that join later.
+    /// Reserves addresses for nodes that join later.
     pub(crate) fn with_spares(self, spares: u8) -> Self {
         Self { spares, ..self }
     }
 
-    /// Every node is started with `variable` too.
+    /// Sets an environment variable on every node.
     pub(crate) fn with_env(mut self, variable: &'static str, value: impl Into<String>) -> Self {
         self.environment.push((variable, value.into()));
         self
     }
 
-    /// Publishers may write directly everywhere.
+    /// Disables required approval, so that publishers can write directly in every namespace.
     pub(crate) fn direct_writes(self) -> Self {
         let workflow = Workflow {
             require_approval: false,
@@ -83,7 +84,7 @@ impl Settings {
         Self { workflow, ..self }
     }
 
-    /// A snapshot every few kilobytes of log, and hardly any log behind it.
+    /// Takes a snapshot every 64 KiB of log and keeps only five entries before it.
     pub(crate) fn early_snapshots(self) -> Self {
         Self {
             snapshot_log_bytes: 64 << 10,
@@ -97,7 +98,7 @@ pub(crate) struct Cluster {
     pub(crate) id: ClusterId,
     pub(crate) authority: TestCa,
     pub(crate) stamper: Stamper,
-    /// Texts of the API keys: one with roles, one without.
+    /// API key of `key:reader`, to which tests grant roles. `stranger_key` usually has none.
     pub(crate) reader_key: String,
     pub(crate) stranger_key: String,
     settings: Settings,
@@ -108,7 +109,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Nodes that run and are not bootstrapped.
+    /// Starts the nodes without bootstrapping them.
     pub(crate) fn start(settings: Settings) -> Self {
         let mut cluster = Self::prepare(settings);
         for index in 0..cluster.settings.nodes {
@@ -117,12 +118,12 @@ impl Cluster {
         cluster
     }
 
-    /// Everything but the processes.
+    /// Creates the cluster's CA, keys and files without starting any node.
     pub(crate) fn prepare(settings: Settings) -> Self {
         Self::prepare_with_id(settings, &uuid::Uuid::new_v4().to_string())
     }
 
-    /// The same, for a cluster whose volumes exist already.
+    /// Like `prepare`, but with a fixed cluster ID, for reusing existing volumes.
     pub(crate) fn prepare_with_id(settings: Settings, id: &str) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
         let id = ClusterId::parse(id).expect("a UUID is an id");
@@ -149,12 +150,12 @@ impl Cluster {
         cluster
     }
 
-    /// A bootstrapped cluster, every node ready.
+    /// Starts and bootstraps a cluster, and waits until every node is ready.
     pub(crate) async fn running(settings: Settings) -> Self {
         Self::start(settings).ready(|_| {}).await
     }
 
-    /// Bootstraps the nodes that run, with what `change` does to the request, and waits until each is ready.
+    /// Bootstraps the running nodes and waits until each is ready. `customize` can edit the bootstrap request.
     pub(crate) async fn ready(self, customize: impl FnOnce(&mut InitialiseRequest)) -> Self {
         let mut body = self.bootstrap_request();
         customize(&mut body);
@@ -165,7 +166,7 @@ impl Cluster {
         self
     }
 
-    /// Bootstraps like the operator: asks again until it is done.
+    /// Sends the bootstrap request, retrying until it succeeds, as the operator does.
     pub(crate) async fn bootstrap(&self, body: &InitialiseRequest) -> CommandResponse<Outcome> {
         let node_client = self.operator_client(0);
         eventually("the cluster is bootstrapped", async || {
@@ -174,19 +175,19 @@ impl Cluster {
         .await
     }
 
-    /// Has root declare the namespace `path` by the object `name`; the log index of that.
+    /// Declares namespace `path` as the user `root`, through the Kubernetes object `name`. Returns the log index.
     pub(crate) async fn declare(&self, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
         let body = self.stamper.declare(name, path, roles, None);
         let declared = self.operator_client_for_all().declare_namespace(&body).await;
         declared.expect("root may declare a namespace").position.index
     }
 
-    /// The HTTP API of node `index`, called with the reader's key.
+    /// Returns a client for node `index` that authenticates with the reader key.
     pub(crate) fn api(&self, index: u8) -> ApiClient {
         ApiClient::anonymous(self.http_address(index)).with_key(&self.reader_key)
     }
 
-    /// A request for `/health` of node `index`, with `rest` behind it.
+    /// Builds a request for `/health{rest}` on node `index`.
     pub(crate) fn health(&self, index: u8, rest: &str) -> HttpRequest {
         let url = format!("http://{}/health{rest}", self.http_address(index));
         HttpRequest::new(Method::GET, url, None)
@@ -217,7 +218,7 @@ impl Cluster {
         self.dir.path().join(name)
     }
 
-    /// What node `index` has logged so far.
+    /// Returns the log output of node `index` so far.
     pub(crate) fn log(&self, index: u8) -> String {
         std::fs::read_to_string(self.path(&format!("log-{index}"))).expect("the log can be read")
     }
@@ -247,7 +248,7 @@ impl Cluster {
         format!("https://{}:{INTERNAL_PORT}", self.ip(index))
     }
 
-    /// Starts node `index` with the volume it has, or an empty one.
+    /// Starts node `index`, reusing its volume if it has one.
     pub(crate) fn start_node(&mut self, index: u8) {
         let tls = self.path(&format!("tls-{index}"));
         if !tls.exists() {
@@ -259,18 +260,18 @@ impl Cluster {
         self.processes[usize::from(index)] = Some(Process::start(command, &log));
     }
 
-    /// The same, and waits until it is ready.
+    /// Starts node `index` and waits until it is ready.
     pub(crate) async fn start_ready(&mut self, index: u8) {
         self.start_node(index);
         self.wait_ready(index).await;
     }
 
-    /// The file of sealing keys; nodes that start while it is there use it.
+    /// Path of the encryption key file. Nodes use it only if it exists when they start.
     pub(crate) fn encryption_keys_path(&self) -> PathBuf {
         self.path("sealing-keys")
     }
 
-    /// Gives node `index` a folder of API keys of its own, with the keys of all; to be called before it starts.
+    /// Gives node `index` a private copy of the API key directory and returns its path. Call before starting the node.
     pub(crate) fn private_api_keys_dir(&self, index: u8) -> PathBuf {
         let own = self.path(&format!("keys-{index}"));
         std::fs::create_dir_all(&own).expect("the folder can be made");
@@ -281,7 +282,7 @@ impl Cluster {
         own
     }
 
-    /// Nodes that start from now on run `program`, and have `variable` too.
+    /// Sets the binary and one extra environment variable for nodes started from now on.
     pub(crate) fn set_binary_and_env(&mut self, binary: &Path, variable: &'static str, value: &str) {
         binary.clone_into(&mut self.binary);
         self.settings.environment.push((variable, value.to_owned()));
@@ -329,18 +330,18 @@ impl Cluster {
         self.processes[usize::from(index)] = None;
     }
 
-    /// Kills node `index` and empties its volume.
+    /// Kills node `index` and deletes its volume.
     pub(crate) fn lose_volume(&mut self, index: u8) {
         self.kill(index);
         std::fs::remove_dir_all(self.data_dir(index)).expect("the folder was there");
     }
 
-    /// A courier for one node.
+    /// Returns an operator client for one node.
     pub(crate) fn operator_client(&self, index: u8) -> OperatorClient {
         self.operator_client_for(vec![self.internal_url(index)])
     }
 
-    /// A courier for every node, as the operator has it.
+    /// Returns an operator client with all initial nodes as endpoints, like the real operator's.
     pub(crate) fn operator_client_for_all(&self) -> OperatorClient {
         let endpoints = (0..self.settings.nodes).map(|index| self.internal_url(index));
         self.operator_client_for(endpoints.collect())
@@ -364,7 +365,7 @@ impl Cluster {
         self.operator_client(index).status().await
     }
 
-    /// Waits until a running node leads, and says which.
+    /// Waits for a leader and returns its index.
     pub(crate) async fn leader(&self) -> u8 {
         eventually("a node leads", async || {
             for index in self.running_nodes() {
@@ -379,7 +380,7 @@ impl Cluster {
         .await
     }
 
-    /// A running node that does not lead.
+    /// Returns the index of a running node other than the leader.
     pub(crate) async fn follower(&self) -> u8 {
         let leader = self.leader().await;
         let mut nodes = self.running_nodes();
@@ -412,7 +413,7 @@ impl Cluster {
         .await;
     }
 
-    /// The same for every node that runs.
+    /// Waits until every running node has applied at least `log_index`.
     pub(crate) async fn wait_all_applied(&self, log_index: u64) {
         for index in self.running_nodes() {
             self.wait_applied(index, log_index).await;

@@ -1,4 +1,4 @@
-//! Client addresses behind proxies, and the limits on connections and watches.
+//! Tests client addresses behind trusted proxies, and the limits on connections and watches.
 
 use confman_api::problem::ProblemType;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Many write at once where a schema holds: nobody is refused for the others, and the schema holds all the same.
+//! Tests concurrent writes under a schema: contention alone rejects none of them, and the schema is still enforced.
 
 use futures::future::join_all;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use crate::writing::DevNode;
 
 const WRITERS: usize = 64;
 
-/// The answers to writers who each put their number at `key(number)`, under `schema`.
+/// Runs `WRITERS` concurrent writers under `schema`, each putting its number at `key(number)`. Returns the responses.
 async fn write_concurrently(schema: Value, key: impl Fn(usize) -> String) -> Vec<HttpResponse> {
     let dev = DevNode::start().await;
     dev.create_namespace("/busy", json!({"schema": {"inline": schema.to_string()}}))
@@ -31,7 +31,7 @@ async fn concurrent_writes_use_one_log_entry_each() {
     assert_eq!(count(&responses, 200), WRITERS);
     let index = |response: &HttpResponse| response.header("confman-index").parse::<usize>().expect("an index");
     let last = responses.iter().map(index).max().expect("somebody has written");
-    // The node has a few entries of its own.
+    // Allow for a few entries that the node writes itself.
     assert!(last < WRITERS + 16, "{last} entries");
 }
 

@@ -1,4 +1,4 @@
-//! `confman-node dev`: what it prints works, and nothing is left behind.
+//! Tests `confman-node dev`: the commands that it prints work, and it cleans up its temporary data.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::PathBuf;
@@ -10,15 +10,15 @@ use serde_json::json;
 use crate::http::{HttpRequest, HttpResponse, get};
 use crate::process::{NODE_BINARY, Process};
 
-/// What `dev` tells a newcomer.
+/// The details parsed from the startup banner of `confman-node dev`.
 pub(crate) struct DevBanner {
     pub(crate) url: String,
     pub(crate) key: String,
     data_dir: PathBuf,
-    /// What Ada and Bob send as `Authorization`.
+    /// The `Authorization` header value for Ada; `bob` is the same for Bob.
     pub(crate) ada: String,
     pub(crate) bob: String,
-    /// The shell commands to paste.
+    /// The sample shell commands in the banner.
     commands: String,
 }
 
@@ -103,7 +103,7 @@ async fn dev_mode_serves_values_and_removes_temporary_data() {
     assert!(!banner.data_dir.exists(), "the temporary folder is gone");
 }
 
-/// The block of shell commands in the quick start that `confman-node dev` prints too.
+/// Returns the quickstart's shell block that begins with the commands that `confman-node dev` prints.
 fn quickstart_script() -> String {
     let readme = include_str!("../../../docs/quickstart.md");
     let printed = include_str!("../../src/cli/dev/people.txt").trim_end();
@@ -123,7 +123,7 @@ async fn quickstart_script_drafts_publishes_and_rolls_back() {
     let calls = script
         .lines()
         .filter(|line| line.contains("curl ") || line.starts_with("decide "));
-    // One line defines `decide`.
+    // One extra match is the definition of `decide`.
     assert_eq!(calls.count(), 10 + 1, "ten commands");
     let mut shell = tokio::process::Command::new("bash");
     shell.args(["-euc", &script]).current_dir(dir.path());

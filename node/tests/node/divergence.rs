@@ -1,4 +1,4 @@
-//! A replica whose state is another than everybody else's stops and says so.
+//! Tests divergence detection: a replica whose state differs from the majority's logs the reason and exits.
 
 use std::path::Path;
 
@@ -15,15 +15,15 @@ use crate::http::HttpResponse;
 use crate::status::start_with_compare_interval;
 use crate::wait::eventually;
 
-/// Status of a node that stopped because it cannot trust itself.
+/// Exit code of a node that stops because its state cannot be trusted.
 const FAULT_EXIT_CODE: i32 = 70;
 
 async fn put(cluster: &Cluster, node: u8) -> HttpResponse {
     cluster.api(node).put("/config/victim", "sound").await
 }
 
-/// Has the replica in `folder` apply what is in its log, but for the last value of the victim, which becomes another one.
-/// False if a comparison came after that: then it would be found out at once.
+/// Replays the log of the stopped replica in `dir`, altering the value of the last write. Returns `false` if the last
+/// command is not that write, e.g. a consistency check, which would expose the change immediately.
 async fn corrupt_state(dir: &Path) -> bool {
     let store = confman_store::open(dir, &confman_store::Options::default());
     let mut store = store.expect("the folder of a stopped node opens");
@@ -59,7 +59,7 @@ async fn corrupt_state(dir: &Path) -> bool {
     true
 }
 
-/// Stops a follower and gives it another state.
+/// Stops a follower, makes its state diverge and returns its index.
 async fn corrupt_follower(cluster: &mut Cluster) -> u8 {
     let victim = cluster.follower().await;
     loop {
@@ -82,7 +82,7 @@ async fn diverged_replica_exits_and_others_continue() {
     assert!(log.contains("has diverged from the majority"), "{log}");
     assert!(log.contains("joins as a new member"), "it says what to do: {log}");
 
-    // Nor does it come back as it is.
+    // Restarting with the same volume also fails.
     cluster.start_node(victim);
     assert!(!cluster.process(victim).wait_exit().await.success());
     let leader = (0..3).find(|node| *node != victim).expect("two nodes are left");

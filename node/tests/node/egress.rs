@@ -1,4 +1,4 @@
-//! Requests that leave the cluster through a proxy.
+//! Tests outbound requests through the egress proxy.
 
 use confman_core::identity::IssuerKeys;
 use confman_oidc_testing::{Server, Signer};

@@ -1,4 +1,4 @@
-//! Nodes die, stop and come back.
+//! Tests availability and durability when nodes crash, shut down or restart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ async fn reads_and_writes_continue_after_leader_crash() {
     cluster.wait_all_applied(index).await;
     cluster.kill(leader);
 
-    // The survivors answer stale reads all the time, also while nobody leads.
+    // The survivors serve stale reads throughout, even while there is no leader.
     let survivors: Vec<u8> = cluster.running_nodes().collect();
     let deadline = Instant::now() + DEADLINE;
     loop {
@@ -76,14 +76,14 @@ async fn leader_transfers_leadership_on_sigterm() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
     let leader = cluster.leader().await;
-    // The follower that forwards a write keeps its stream to the leader open.
+    // Forward a write, so that this follower holds an open stream to the leader during the shutdown.
     let follower = cluster.operator_client(cluster.follower().await);
     publish(&cluster, &follower, "request-0", "size", "\"large\"").await;
     assert_stops_promptly(&mut cluster, leader).await;
     let log = cluster.log(leader);
     assert!(log.contains("leadership was transferred"), "{log}");
     cluster.kill(leader);
-    // A handover leaves no gap that a write could not wait out.
+    // After a leadership transfer, the next write succeeds without a retry.
     let node_client = cluster.operator_client(cluster.running_nodes().next().expect("two nodes run"));
     publish(&cluster, &node_client, "request-1", "colour", "\"red\"").await;
 
@@ -103,7 +103,7 @@ async fn follower_shutdown_ignores_idle_append_stream() {
         "\"large\"",
     )
     .await;
-    // From now on the leader has nothing to say on the stream of appends, and keeps it open.
+    // The leader's append stream is now idle but still open.
     let follower = cluster.follower().await;
     cluster.wait_applied(follower, index).await;
     assert_stops_promptly(&mut cluster, follower).await;
@@ -119,13 +119,13 @@ async fn assert_stops_promptly(cluster: &mut Cluster, node: u8) {
     );
 }
 
-/// Asserts that `node` answers a read of `colour` at this consistency with the text `colour`.
+/// Asserts that reading the key `colour` from `node` at `consistency` returns the given colour.
 async fn assert_colour(cluster: &Cluster, node: u8, consistency: &str, colour: &str) {
     let read = read_value(cluster, node, "colour", consistency).await;
     assert_eq!(read, Some(format!("\"{colour}\"")), "node {node}, {consistency}");
 }
 
-/// Of a snapshot that is one file of `length` bytes.
+/// Builds the manifest of a snapshot with one file of `length` bytes.
 fn snapshot_manifest(length: u64) -> SnapshotManifest {
     SnapshotManifest {
         meta: SnapshotMeta {
@@ -237,9 +237,9 @@ async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
     assert!(error.is_transient(), "{error}");
 }
 
-/// What the writers of a test share.
+/// State shared by concurrent writer tasks.
 struct WriteLoad {
-    /// Where each node takes writes.
+    /// One client per node.
     apis: Vec<ApiClient>,
     acknowledged: AtomicUsize,
     stop: AtomicBool,
@@ -262,8 +262,8 @@ impl WriteLoad {
         .await;
     }
 
-    /// Writes numbers to keys of its own, to the next node when one does not answer, and keeps what came of each; none
-    /// where nothing did.
+    /// Writes unique keys until stopped, switching nodes on connection errors. Returns each key's HTTP status, or
+    /// `None` if there was no response.
     async fn write(self: Arc<Self>, writer: usize) -> BTreeMap<String, Option<u16>> {
         let mut responses = BTreeMap::new();
         let mut node = writer % self.apis.len();
@@ -293,11 +293,11 @@ async fn leader_crash_under_load_loses_no_acknowledged_write() {
     let load = WriteLoad::new(&cluster);
     let writers: Vec<_> = (0..8).map(|writer| tokio::spawn(load.clone().write(writer))).collect();
     load.wait_for(100).await;
-    // Who led before the load may not lead any more. The leader dies while writes are on their way to it.
+    // Look the leader up now, since it may have changed under load, and kill it with writes in flight.
     let leader = cluster.leader().await;
     let term = cluster.status(leader).await.expect("the status is served").term;
     cluster.kill(leader);
-    // More than the answers that were on their way when it died: the others go on.
+    // Wait for more writes than could have been in flight, to prove that the survivors make progress.
     let acknowledged = load.acknowledged.load(Ordering::Relaxed);
     load.wait_for(acknowledged + 100).await;
     load.stop.store(true, Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! What hostile clients send, one line each: every line gets its documented answer, nothing changes, and memory stays bounded.
+//! Table-driven test of malicious requests: each gets its documented response, nothing is written, and memory stays
+//! bounded.
 
 use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
@@ -15,10 +16,9 @@ use crate::workflow::APPS;
 const COLOUR: &str = "/api/v1/config/apps/colour";
 const SCHEMA: &str = "/api/v1/schemas/apps";
 const JSON: &str = "application/json";
-/// What the node may keep of all that it was sent.
 const MAX_MEMORY_GROWTH_BYTES: u64 = 128 << 20;
 
-/// Tails of paths that look like something else than they are.
+/// Path suffixes that use traversal, encoding tricks or lookalike characters.
 const INVALID_PATHS: &[&str] = &[
     "/apps/..",
     "/apps/.",
@@ -47,7 +47,7 @@ const INVALID_PATHS: &[&str] = &[
     "/Apps/colour",
 ];
 
-/// One line: what it is, the whole request, the status, the type of problem, the field that it names.
+/// A raw request and its expected status, problem type and field. An empty `kind` or `field` is not checked.
 struct Case {
     description: String,
     request: Vec<u8>,
@@ -92,7 +92,7 @@ impl CaseTable {
         self.add(description, ("PUT", COLOUR), &headers, body, expected);
     }
 
-    /// A write of the text `x`, with one more header line.
+    /// Adds a write of the text `x` with one extra header line.
     fn put_with(&mut self, description: &str, header: &str, expected: (u16, &'static str, &'static str)) {
         let headers = format!("content-type: text/plain\r\n{header}\r\n");
         self.add(description, ("PUT", COLOUR), &headers, b"x", expected);
@@ -281,7 +281,7 @@ fn add_framing_cases(table: &mut CaseTable) {
             (405, "method-not-allowed", ""),
         );
     }
-    // Chunks win over the length (RFC 9112, 6.3), and nothing behind them passes for a second request.
+    // Chunked encoding overrides `Content-Length` (RFC 9112, 6.3), and trailing bytes must not become a second request.
     let both = "transfer-encoding: chunked\r\ncontent-length: 5\r\n";
     let smuggled = b"0\r\n\r\nGET /x HTTP/1.1\r\nhost: x\r\n\r\n";
     table.add("a length and chunks", ("GET", COLOUR), both, smuggled, (200, "", ""));
@@ -307,7 +307,7 @@ async fn setup() -> Cluster {
     cluster
 }
 
-/// Sends what the node may refuse to read to its end, and gives the answer.
+/// Sends `bytes` and returns the response. Reads concurrently, since the node may respond before reading everything.
 fn send(address: &str, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(address).expect("the node listens");
     let reading = stream.try_clone().expect("a socket has two halves");
@@ -322,7 +322,7 @@ fn send(address: &str, bytes: &[u8]) -> String {
     String::from_utf8_lossy(&response).into_owned()
 }
 
-/// Memory of the node that is not given back.
+/// Returns the resident set size of node 0.
 fn resident_bytes(cluster: &mut Cluster) -> u64 {
     let status = format!("/proc/{}/status", cluster.process(0).child().id());
     let status = std::fs::read_to_string(status).expect("the node runs");
@@ -351,7 +351,7 @@ async fn hostile_input_gets_documented_response_and_changes_nothing() {
             ("GET", "audit"),
             ("PUT", "drafts"),
         ] {
-            // Whole namespaces are read by `config`, and the trail of a key is that of a namespace.
+            // `config` also reads whole namespaces, and `audit` treats the path of a key as a namespace.
             let headers = if method == "PUT" {
                 "content-type: text/plain\r\n"
             } else {

@@ -1,4 +1,4 @@
-//! Plain HTTP as any client would speak it, and raw bytes as none should.
+//! HTTP helpers for tests: a small request builder, response assertions, and a raw socket for malformed requests.
 
 use std::fmt::Display;
 use std::io::{Read as _, Write as _};
@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::certificates::tls_client;
 use crate::wait::eventually;
 
-/// An answer, read to its end.
+/// A fully buffered HTTP response.
 #[derive(Debug)]
 pub(crate) struct HttpResponse {
     pub(crate) status: u16,
@@ -28,7 +28,7 @@ impl HttpResponse {
         serde_json::from_str(&self.text).expect("the answer is JSON")
     }
 
-    /// One member of each item of a page.
+    /// Returns the field `member` of each item in a page.
     pub(crate) fn item_fields(&self, member: &str) -> Vec<serde_json::Value> {
         let page = self.json();
         let items = page["items"].as_array().expect("items").iter();
@@ -51,13 +51,13 @@ impl HttpResponse {
         assert_eq!(self.problem().kind(), Some(kind), "{}", self.text);
     }
 
-    /// Asserts that it is a problem that names `field`.
+    /// Asserts that the response is a problem that names `field`.
     #[track_caller]
     pub(crate) fn assert_field(&self, field: &str) {
         assert_eq!(self.problem().field.as_deref(), Some(field), "{}", self.text);
     }
 
-    /// The log index that it names.
+    /// Returns the log index in the `confman-index` header.
     pub(crate) fn index(&self) -> u64 {
         self.header("confman-index").parse().expect("an index")
     }
@@ -69,7 +69,7 @@ impl HttpResponse {
     }
 }
 
-/// The routes below `/api/v1` of one node, with the credential of one caller.
+/// A client for one node's `/api/v1` routes, with one caller's credential.
 #[derive(Clone)]
 pub(crate) struct ApiClient {
     url: String,
@@ -126,7 +126,7 @@ impl ApiClient {
     }
 }
 
-/// A request to be sent. Awaiting it sends it, and fails the test unless an answer comes.
+/// A request builder. Awaiting it sends the request and panics on a transport error.
 #[derive(Clone)]
 #[must_use]
 pub(crate) struct HttpRequest {
@@ -169,7 +169,7 @@ impl HttpRequest {
         self.body("application/json", serde_json::to_vec(&body).expect("the body is JSON"))
     }
 
-    /// Sends it again and again until the answer has this status and contains `text`.
+    /// Resends the request until the response has `status` and contains `text`.
     pub(crate) async fn retry_until(self, status: u16, text: &str) -> HttpResponse {
         eventually(&format!("{} is answered with {status} {text}", self.url), async || {
             let response = self.clone().await;
@@ -179,7 +179,7 @@ impl HttpRequest {
         .await
     }
 
-    /// Sends it; an error is the text of what went wrong on the way.
+    /// Sends the request, returning transport errors as text.
     pub(crate) async fn send(self) -> Result<HttpResponse, String> {
         let mut request = client().request(self.method, &self.url);
         for (name, value) in self.headers {
@@ -202,12 +202,12 @@ fn client() -> reqwest::Client {
     builder.build().expect("a client can be built")
 }
 
-/// For answers without an end.
+/// Returns a client without a timeout, for streaming responses.
 pub(crate) fn streaming_client() -> reqwest::Client {
     builder().build().expect("a client can be built")
 }
 
-/// For many calls on one connection (HTTP/2).
+/// Returns an HTTP/2 client, which multiplexes requests on one connection.
 pub(crate) fn http2_client() -> reqwest::Client {
     let builder = builder().http2_prior_knowledge();
     builder.build().expect("a client can be built")
@@ -222,7 +222,7 @@ pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<HttpResponse, St
     HttpRequest::new(Method::GET, url, key).send().await
 }
 
-/// The typed client for the nodes at `urls`.
+/// Builds a `confman_api` client for the nodes at `urls`.
 pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Client {
     let options = ClientOptions {
         endpoints: urls.to_vec(),
@@ -233,7 +233,7 @@ pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Cli
     Client::new(&options).expect("the client can be built")
 }
 
-/// Sends bytes as they are and reads until the other side closes.
+/// Sends `bytes` verbatim and reads until the server closes the connection.
 pub(crate) fn send_raw(address: &str, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(address).expect("the node listens");
     stream

@@ -1,4 +1,4 @@
-//! Disks that take nothing for a long time: who works goes on, and clients are sent there.
+//! Tests stalled disks: the healthy nodes keep working, and the stalled node reports itself unready.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use crate::process::Process;
 use crate::wait::eventually;
 use crate::workflow::read_value;
 
-/// Holds back every sync of a node while it lives: strace, attached to the node.
+/// Blocks every `fsync` of a node until dropped, by attaching `strace` with delay injection.
 struct HungDisk(Process);
 
 impl HungDisk {
@@ -39,7 +39,7 @@ impl HungDisk {
     }
 }
 
-/// Writes `key`; the answer, and how long it took.
+/// Writes `key` and returns the response and its latency.
 async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (HttpResponse, Duration) {
     let started = Instant::now();
     let response = try_write(cluster, node, key, value).await;
@@ -51,7 +51,7 @@ async fn wait_written(cluster: &Cluster, node: u8, key: &str, value: &str) {
     cluster.api(node).put_text(&path, value).retry_until(200, "").await;
 }
 
-/// Waits until clients are sent to the other nodes because of the disk of this one.
+/// Waits until `node` is unready because of its disk and the other nodes are ready.
 async fn wait_unready(cluster: &Cluster, node: u8) {
     let readiness = cluster.health(node, "/ready");
     readiness.retry_until(503, "the disk of this node is stalled").await;
@@ -65,7 +65,7 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
     let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     let disk = HungDisk::attach(&mut cluster, leader).await;
-    // The others commit what the leader only keeps in memory.
+    // The followers commit entries that the leader has only queued in memory.
     let large = "v".repeat(1 << 20);
     let (rejected, elapsed) = eventually("a write is refused", async || {
         let responses = join_all((0..8).map(|_| put(&cluster, leader, "large", &large))).await;
@@ -80,10 +80,10 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
         None,
         "reads go on"
     );
-    // What the others are asked to write goes to the leader, so another one leads now.
+    // Followers forward writes to the leader, so a successful write implies a new leader.
     let other = (leader + 1) % 3;
     wait_written(&cluster, other, "colour", "blue").await;
-    // The old one cannot even save that it leads no more.
+    // The old leader cannot even persist that it has stepped down.
     wait_unready(&cluster, leader).await;
     let path = "/config/apps/colour?consistency=linearizable";
     let read = cluster.api(leader).get(path).await;
@@ -121,14 +121,14 @@ async fn reads_continue_when_every_disk_hangs() {
     for node in 0..3 {
         disks.push(HungDisk::attach(&mut cluster, node).await);
     }
-    // It waits for longer than a disk may take.
+    // This write waits longer than the disk stall threshold.
     let (unknown, _) = put(&cluster, leader, "colour", "green").await;
     unknown.assert_status(504);
     let mut ready = 0;
     for node in 0..3 {
         ready += usize::from(cluster.health(node, "/ready").await.status == 200);
     }
-    // One may lack what the others had written when their disks hung.
+    // One node may lack entries that the others wrote before their disks hung.
     assert!(ready >= 2, "only {ready} nodes are ready");
     for node in 0..3 {
         let read = read_value(&cluster, node, "colour", "stale").await;

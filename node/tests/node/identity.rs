@@ -1,4 +1,4 @@
-//! What can authenticate a person changes only when two admins of `/` agree.
+//! Tests that changing identity settings needs two root admins. Also provides an offline token issuer for other tests.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -14,7 +14,7 @@ use crate::http::ApiClient;
 
 const ISSUER: &str = "https://issuer.example.com";
 
-/// An issuer of tokens that nodes never ask.
+/// An OIDC issuer whose key is configured inline, so that nodes never contact it.
 pub(crate) struct TokenIssuer(SigningKey);
 
 impl TokenIssuer {
@@ -42,7 +42,7 @@ impl TokenIssuer {
         }
     }
 
-    /// The API of the first node, called with a token of `subject`.
+    /// Returns a client for node 0 that authenticates as `subject`.
     pub(crate) fn api(&self, cluster: &Cluster, subject: &str) -> ApiClient {
         self.api_for_node(cluster, 0, subject)
     }
@@ -68,7 +68,7 @@ impl TokenIssuer {
     }
 }
 
-/// A cluster whose root admins, Ada and Bob, log in with tokens.
+/// Starts a one-node cluster whose root admins, Ada and Bob, log in with tokens.
 pub(crate) async fn cluster(tokens: &TokenIssuer) -> Cluster {
     cluster_with_settings(tokens, Settings::nodes(1)).await
 }

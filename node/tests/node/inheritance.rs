@@ -1,4 +1,5 @@
-//! A namespace's rules protect its effective view: schemas, approvals, freezes and diffs count inherited values.
+//! Tests that a namespace's rules protect its effective view: schemas, approvals, freezes and diffs cover inherited
+//! values.
 
 mod creation;
 mod disclosure;

@@ -1,4 +1,4 @@
-//! API keys that the cluster keeps: issued, used within their scope until their end, listed and revoked.
+//! Tests API keys issued by the cluster: scope, expiry, listing and revocation.
 
 use confman_api::listing::Paging;
 use confman_api::problem::ProblemType;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::http::{ApiClient, typed_client};
 use crate::writing::DevNode;
 
-/// A node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
+/// Starts a node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
 async fn setup() -> DevNode {
     let dev = DevNode::start().await;
     for path in ["/teams", "/teams/a", "/teams/b"] {
@@ -20,13 +20,13 @@ async fn setup() -> DevNode {
 }
 
 impl DevNode {
-    /// The API as a person of dev mode calls it.
+    /// Returns a client that authenticates as the dev-mode user `name`.
     fn user(&self, name: &str) -> ApiClient {
         let people = confman_node::cli::dev::DevUsers::load(self.dir.path()).expect("the people are there");
         self.api.with_token(&people.token(name))
     }
 
-    /// The text of a new key.
+    /// Issues an API key and returns its secret.
     async fn issue(&self, name: &str, scope: Value, expires_at: Option<Timestamp>) -> String {
         let body = json!({"name": name, "environment": "test", "scope": scope, "expiresAt": expires_at});
         let issued = self.api.post("/keys", body).await;
@@ -37,7 +37,7 @@ impl DevNode {
         issued.json()["key"].as_str().expect("the text").to_owned()
     }
 
-    /// The key of an admin of `/shop`, which it makes, and of nothing else.
+    /// Creates `/shop` and returns the key of an admin whose scope is only that namespace.
     async fn shop_admin_key(&self) -> String {
         let governance = json!({"inherit": true, "roles": {"admin": ["key:shop/lead"]}});
         self.create_namespace("/shop", governance).await;

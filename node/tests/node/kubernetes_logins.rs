@@ -1,4 +1,4 @@
-//! Kubernetes logins: a stamp from admission, and a signature on every request.
+//! Tests Kubernetes logins, which combine a stamp from admission with a signature on every request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,7 +22,7 @@ use crate::http::{ApiClient, typed_client};
 use crate::people::Stamper;
 use crate::workflow::{APPS, declare_apps, expect_request};
 
-/// Hands out prepared logins, and counts them.
+/// A `LoginProvider` that returns prepared logins and counts how many were taken.
 #[derive(Clone, Default)]
 struct FakeLoginProvider {
     logins: Arc<Mutex<Vec<Login>>>,
@@ -115,7 +115,7 @@ async fn token_is_bound_to_key_and_request_and_renews() {
     let accepted = good.put(path, 1).await;
     assert!(accepted.status < 300, "{}", accepted.text);
 
-    // A watch connects with a login that the node refuses, and goes on with the next one.
+    // The node rejects the watch's first login, so the client must fetch the next one.
     let provider = FakeLoginProvider::default();
     provider.logins.lock().push(login(&cluster.stamper, "ada"));
     let untrusted = login(&Stamper::new(&cluster.id), "ada");

@@ -1,4 +1,4 @@
-//! `Accept` on listings.
+//! Tests `Accept` content negotiation on listing routes.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! What a request may carry to say who it is from, and how guessing ends.
+//! Tests which credentials a request may carry, and the throttling of failed logins.
 
 use confman_api::problem::ProblemType;
 use confman_node::auth::api_keys::generate;
@@ -19,7 +19,7 @@ async fn multiple_or_invalid_credentials_are_rejected() {
     let both = whoami(&cluster, key).header("authorization", "Bearer a.b.c").await;
     both.assert_status(401);
     assert!(both.problem().detail.contains("exactly one"), "{}", both.text);
-    // {"alg":"ES256"} and {"iss":"https://stranger"} with a signature of nothing.
+    // `{"alg":"ES256"}` and `{"iss":"https://stranger"}`, with a bogus signature.
     let token = "Bearer eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJodHRwczovL3N0cmFuZ2VyIn0.AAAA";
     let huge = format!("Bearer {}", "a".repeat(13_000));
     let anonymous = ApiClient::anonymous(cluster.http_address(0));

@@ -1,4 +1,4 @@
-//! The log of a real process: JSON lines that lead from a caller's id to what the node did, and never a credential.
+//! Tests the logs of a real process: JSON lines carry the caller's correlation ID and never a credential.
 
 use std::process::{Command, Stdio};
 

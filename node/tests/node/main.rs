@@ -1,5 +1,6 @@
-//! Nodes as real processes over real sockets: bootstrap, workflow, failover, catching up, trust, routes, bad input, what
-//! can be observed.
+//! Integration tests that run nodes as real processes over real sockets.
+//!
+//! `cluster`, `process`, `http` and `wait` form the harness; most other modules test one feature each.
 
 mod audit;
 mod audit_values;

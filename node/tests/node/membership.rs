@@ -1,4 +1,4 @@
-//! Who is a member: clusters that grow, shrink and lose volumes while writes go on.
+//! Tests membership changes: growing, shrinking and replacing lost volumes while writes continue.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ async fn member_id(cluster: &Cluster, via: u8, node: u8) -> String {
     member_at(&status, &cluster.peer_address(node)).node_id.clone()
 }
 
-/// Starts `node` and asks `asked` for it to be a member until it votes.
+/// Starts `node` and sends add-member requests to node `via` until it is a voter.
 pub(crate) async fn join(cluster: &mut Cluster, via: u8, node: u8) {
     cluster.start_node(node);
     let body = json!({"add": cluster.peer_address(node)});
@@ -44,7 +44,7 @@ pub(crate) async fn join(cluster: &mut Cluster, via: u8, node: u8) {
     cluster.wait_ready(node).await;
 }
 
-/// Asks for `node` to be a member until it is told to come back with an empty volume.
+/// Tries to add `node` until the cluster rejects it and asks for an empty volume.
 async fn wait_join_rejected(cluster: &Cluster, node: u8) {
     let body = json!({"add": cluster.peer_address(node)});
     let joining = cluster.api(0).post(MEMBERSHIP, body);
@@ -61,7 +61,7 @@ async fn leave(cluster: &mut Cluster, via: u8, node: u8) {
     cluster.kill(node);
 }
 
-/// Writes a key after the other, on another node when one fails, and counts those that were acknowledged.
+/// A background task that writes sequential keys, switches nodes on failure and counts the acknowledged writes.
 pub(crate) struct BackgroundWriter {
     stop: Arc<AtomicBool>,
     task: JoinHandle<usize>,
@@ -78,7 +78,7 @@ impl BackgroundWriter {
             let mut api = apis.next().expect("a node runs");
             while !stopped.load(Ordering::Relaxed) {
                 let request = api.put(&format!("/config/key-{acknowledged}"), 1);
-                // A write without a verdict is sent again, under the same name.
+                // An unacknowledged write is retried with the same key.
                 if request.send().await.is_ok_and(|response| response.status == 200) {
                     acknowledged += 1;
                 } else {
@@ -119,14 +119,14 @@ async fn cluster_grows_and_shrinks_under_write_load() {
         (transferred.status, transferred.json()["leader"].clone()),
         (200, json!(four))
     );
-    // The leader is removed too: it hands over first.
+    // This includes the leader, which transfers leadership first.
     for node in [4, 3, 2, 1] {
         leave(&mut cluster, 0, node).await;
     }
     let alone = status(&cluster, 0).await;
     assert_eq!((alone.members.len(), alone.members[0].role), (1, MemberRole::Leader));
 
-    // What a removed member still has may not come back.
+    // A removed member cannot rejoin with its old volume.
     cluster.start_node(1);
     wait_join_rejected(&cluster, 1).await;
     cluster.lose_volume(1);
@@ -192,7 +192,7 @@ async fn removed_member_cannot_rejoin_from_pre_join_volume() {
     std::fs::rename(&copy, &volume).expect("the copy takes its place");
 
     cluster.start_node(1);
-    // Nor after a restart of those who removed it.
+    // The cluster remembers the removal across a restart.
     cluster.kill(0);
     cluster.start_ready(0).await;
     wait_join_rejected(&cluster, 1).await;
@@ -211,7 +211,7 @@ async fn node_rejoins_after_first_join_lost_quorum() {
     for node in followers {
         cluster.kill(node);
     }
-    // The admin API would check for a quorum first.
+    // Use the operator's route, since the admin API would check for a quorum first.
     let (node_client, add) = (cluster.operator_client(leader), Some(cluster.peer_address(3)));
     let add = MembershipBody { add, remove: None };
     let uncommitted = tokio::spawn(async move { node_client.change_membership(&add).await.is_ok() });
@@ -268,10 +268,10 @@ async fn member_with_lost_volume_rejoins_under_new_id() {
     })
     .await;
     cluster.wait_ready(2).await;
-    // It starts again with the snapshot that it was given.
+    // The node can restart from the snapshot that it received.
     cluster.kill(2);
     cluster.start_ready(2).await;
-    // Its vote counts: without the other one writes still go on.
+    // Its vote counts: writes continue with another member down.
     cluster.kill(1);
     cluster.api(2).put("/config/after", 1).retry_until(200, "").await;
     let written = writer.stop().await;
@@ -319,7 +319,7 @@ async fn invalid_or_unsafe_membership_change_is_rejected() {
         member_id(&cluster, leader, dead).await,
     );
     cluster.kill(dead);
-    // At once: that it answered a moment ago says nothing.
+    // Send this immediately: a recent heartbeat from the dead node must not count as proof that it is alive.
     let removal = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
     let problem = removal.problem();
     assert_eq!(problem.kind(), Some(ProblemType::Conflict), "{}", problem.detail);

@@ -1,4 +1,4 @@
-//! The memory budget for request bodies, at its smallest: one principal has room for one body of the largest size.
+//! Tests the memory budget for request bodies at its minimum, where one principal can hold one maximum-size body.
 
 use std::convert::Infallible;
 use std::io::Write as _;
@@ -22,7 +22,7 @@ async fn small_node() -> Cluster {
     cluster(Settings::nodes(1).with_env("CONFMAN_MEMORY_LIMIT", (256_u64 << 20).to_string())).await
 }
 
-/// A chunked write up to its first chunk, which has `bytes` bytes.
+/// Builds a chunked PUT that ends after its first chunk of `bytes` bytes.
 fn partial_chunked_request(cluster: &Cluster, bytes: usize) -> String {
     format!(
         "PUT /api/v1/config/apps/chunked HTTP/1.1\r\nhost: x\r\nx-api-key: {}\r\nconnection: close\r\n\
@@ -48,7 +48,7 @@ async fn waiting_writes_do_not_block_http2_connection() {
         let url = format!("http://{}/api/v1/config/apps/key-{number}", cluster.http_address(0));
         let request = client.put(url).header("x-api-key", &cluster.reader_key);
         let request = request.header("content-type", "text/plain");
-        // The first two get the budget, and send their bodies only after the other ten.
+        // The first two requests take the whole budget, and send their bodies only after the other ten have.
         let sent = Arc::clone(&sent);
         let frame = async move {
             if number < 2 {

@@ -1,4 +1,4 @@
-//! Metrics as Prometheus reads them, and the page that lists them.
+//! Tests the `/metrics` endpoint, and that the metrics reference, alerts and dashboard match the code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,14 +13,14 @@ use crate::http::{HttpResponse, get};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-/// The value of the metric `name` on node `index`.
+/// Scrapes node `index` and returns the value of the metric `name`.
 pub(crate) async fn metric(cluster: &Cluster, index: u8, name: &str) -> Result<u64, String> {
     let text = scrape(cluster, index).await?.text;
     let value = sample_value(&text, name).ok_or(format!("no {name}"))?;
     value.parse().map_err(|error| format!("{name} {value}: {error}"))
 }
 
-/// Waits until the value of that metric is as wanted.
+/// Waits until the metric's value satisfies `predicate`.
 pub(crate) async fn wait_metric(cluster: &Cluster, index: u8, name: &str, predicate: impl Fn(u64) -> bool) {
     eventually(&format!("{name} is as wanted"), async || {
         let value = metric(cluster, index, name).await?;
@@ -33,7 +33,7 @@ pub(crate) async fn scrape(cluster: &Cluster, index: u8) -> Result<HttpResponse,
     get(&format!("http://{}/metrics", cluster.metrics_address(index)), None).await
 }
 
-/// The value of the first sample of `name`, with the labels it is written with, if any.
+/// Returns the value of the first sample that matches `name`, which may include labels.
 fn sample_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let line = text
         .lines()
@@ -41,7 +41,7 @@ fn sample_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     line.rsplit(' ').next()
 }
 
-/// Writes, a refused write, problems, and requests without a route; all of them name a canary.
+/// Generates accepted, rejected and unroutable requests, each containing a canary string.
 async fn make_traffic(cluster: &Cluster) {
     cluster
         .declare(APPS, "/canary-path", &[(Role::Publisher, "key:reader")])
@@ -89,7 +89,7 @@ async fn all_metrics_are_exposed_with_bounded_labels() {
         !text.contains("canary"),
         "nothing that a caller wrote is in the metrics"
     );
-    // Leader state, commit latency, quorum health.
+    // Spot-check leader state, commit latency and quorum health.
     for (name, expected) in [
         ("confman_raft_is_leader", "1"),
         ("confman_raft_state{state=\"leader\"}", "1"),
@@ -127,14 +127,14 @@ async fn long_poll_wait_is_excluded_from_latency() {
     assert!(latency.is_some_and(|latency| latency < 1.0), "{latency:?} in {text}");
 }
 
-/// One line of the exposition.
+/// One sample line of the `/metrics` response.
 struct Sample<'a> {
     name: &'a str,
     labels: BTreeMap<&'a str, &'a str>,
 }
 
 impl Sample<'_> {
-    /// Its name without what a histogram adds.
+    /// Returns the metric name without a histogram suffix.
     fn family(&self) -> &str {
         let parts = ["_bucket", "_sum", "_count"];
         let found = parts.into_iter().find_map(|part| self.name.strip_suffix(part));
@@ -157,7 +157,7 @@ fn samples(text: &str) -> impl Iterator<Item = Sample<'_>> {
     })
 }
 
-/// Says for every label that there is why it has few values; an unknown label fails.
+/// Whether `value` is in the bounded set allowed for `label`. Unknown labels fail.
 fn is_bounded(label: &str, value: &str) -> bool {
     let one_of = |values: &[&str]| values.contains(&value);
     match label {
@@ -175,7 +175,7 @@ fn is_bounded(label: &str, value: &str) -> bool {
             "outcome-unknown",
         ]),
         "state" => one_of(&["leader", "follower", "candidate", "learner", "shutdown"]),
-        // Names of variants of enums: no text of a caller looks like one.
+        // These labels are enum variant names, so only their character set is checked.
         "command" | "reason" => value.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),
         "rejection" | "action" => value.bytes().all(|byte| byte.is_ascii_alphanumeric()),
         "version" => value == env!("CARGO_PKG_VERSION"),

@@ -1,5 +1,5 @@
-//! Backups in S3, Google Cloud Storage and Azure Blob Storage. Every test passes credentials and a loopback endpoint, so no client
-//! falls back to a cloud metadata service.
+//! Tests backups to S3, Google Cloud Storage and Azure Blob Storage. Every test passes credentials and a loopback
+//! endpoint, so no client falls back to a cloud metadata service.
 
 mod azurite;
 mod gateway;
@@ -21,7 +21,7 @@ use crate::status::start_admin_cluster;
 
 type Environment = Vec<(&'static str, String)>;
 
-/// One node that takes backups on demand and keeps one.
+/// Starts one node that takes backups only on demand and retains one.
 async fn cluster(environment: &Environment) -> Cluster {
     let mut settings = Settings::nodes(1).direct_writes();
     settings.environment.clone_from(environment);
@@ -40,7 +40,7 @@ async fn prune_error(cluster: &Cluster) -> Option<String> {
     status.backup.prune_failed.map(|failed| failed.error)
 }
 
-/// Takes a small backup, replaces it by one that needs a multipart upload, and restores that.
+/// Takes a small backup, replaces it with one that needs a multipart upload, and restores that.
 async fn back_up_prune_and_restore(environment: &Environment) {
     let old = cluster(environment).await;
     back_up(&old).await;
@@ -91,7 +91,7 @@ async fn incomplete_backup_is_deleted_before_next_upload() {
     let cluster = cluster(&gateway.s3_environment()).await;
     let leftover = format!("backups/confman/{}/20200101T000000000Z-1/log", cluster.id);
     assert_eq!(gateway.request_upstream(Method::PUT, &leftover).await, 200);
-    // As a bucket over its quota does.
+    // Reject uploads, like a bucket that is over its quota.
     gateway.deny(Some((Method::PUT, "")));
     let failed = send_request(&cluster, Method::POST, "/admin/backup", None).await;
     failed.assert_status(500);
@@ -104,7 +104,7 @@ async fn backups_use_egress_proxy() {
     let proxy = Proxy::start("s3.test", s3.address.parse().expect("an address")).await;
     let mut environment = s3.environment("s3://backups/confman");
     environment.extend(proxy.environment());
-    // Only the proxy knows this name.
+    // Only the proxy can resolve this name.
     environment.push(("AWS_ENDPOINT", "http://s3.test".to_owned()));
     let cluster = cluster(&environment).await;
     let taken = back_up(&cluster).await;

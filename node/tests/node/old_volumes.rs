@@ -1,4 +1,5 @@
-//! A volume from an old copy is whole, and has forgotten what its node acknowledged since: the others must tell.
+//! Tests volumes restored from an old copy. Such a volume is consistent but has forgotten entries that its node
+//! acknowledged, so only the other members can detect it.
 
 use std::process::Command;
 
@@ -9,7 +10,7 @@ use crate::membership::{post, put};
 use crate::status::{start_admin_cluster, start_with_compare_interval};
 use crate::wait::eventually;
 
-/// Writes one value, copies the volume of `node`, and writes others, which `node` has too; log index of the last.
+/// Copies the volume of `node`, then replicates more writes to it. Returns the log index of the last write.
 async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     assert_eq!(put(cluster, node, "before").await.status, 200);
     cluster.kill(node);
@@ -21,7 +22,7 @@ async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     assert!(copied.expect("cp runs").success());
     cluster.start_ready(node).await;
     let mut index = 0;
-    // Of the last entry before a member stops the others may not know that it had it.
+    // Write several entries, since the others may not learn that the node had the last one.
     for key in ["after", "one", "more", "entry"] {
         let written = put(cluster, node, key).await;
         index = written.index();
@@ -30,7 +31,7 @@ async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     index
 }
 
-/// Starts `node`, which was killed, with the copy instead of its volume.
+/// Restarts the killed `node` with the old copy of its volume.
 fn start_with_copy(cluster: &mut Cluster, node: u8) {
     let volume = cluster.data_dir(node);
     std::fs::remove_dir_all(&volume).expect("the folder was there");
@@ -38,7 +39,7 @@ fn start_with_copy(cluster: &mut Cluster, node: u8) {
     cluster.start_node(node);
 }
 
-/// `node`, which was started with an old copy, must not run.
+/// Asserts that `node` exits because its volume is an old copy.
 async fn assert_old_volume_rejected(cluster: &mut Cluster, node: u8) {
     let status = cluster.process(node).wait_exit().await;
     assert!(!status.success());
@@ -46,7 +47,7 @@ async fn assert_old_volume_rejected(cluster: &mut Cluster, node: u8) {
     assert!(log.contains("the volume was restored from an old copy"), "{log}");
 }
 
-/// Waits until the replicas were compared after `index` and all know it, and kills them.
+/// Waits until every node has applied a consistency check after `index`, then kills them all.
 async fn compare_and_kill_all(cluster: &mut Cluster, index: u64) {
     cluster.wait_all_applied(index + 2).await;
     (0..3).for_each(|node| cluster.kill(node));
@@ -90,7 +91,7 @@ async fn old_volume_is_rejected_without_leader() {
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
     let index = copy_volume_then_write(&mut cluster, node).await;
     let third = remaining_node(leader, node);
-    // The replicas are compared, and once more to confirm it; that says how far everybody was.
+    // Wait for a consistency check and its confirmation, which record each member's progress.
     cluster.wait_applied(third, index + 2).await;
     cluster.kill(leader);
     cluster.kill(node);
@@ -118,7 +119,7 @@ async fn old_volume_cannot_vote_while_peers_are_down() {
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
     let index = copy_volume_then_write(&mut cluster, node).await;
     compare_and_kill_all(&mut cluster, index).await;
-    // The word of an empty node in a member's place counts nothing.
+    // An empty node at a member's address cannot confirm that a volume is current.
     std::fs::remove_dir_all(cluster.data_dir(leader)).expect("the folder was there");
     cluster.start_node(leader);
     start_with_copy(&mut cluster, node);
@@ -136,7 +137,7 @@ async fn restarted_member_may_vote_once_peer_returns() {
     }
     cluster.start_node(0);
     cluster.wait_logged(0, "may not vote yet").await;
-    // Without its vote there is no majority.
+    // Nodes 0 and 1 form a quorum only if node 0 votes.
     cluster.start_node(1);
     cluster.wait_ready(0).await;
     assert_eq!(put(&cluster, 0, "key").await.status, 200);

@@ -1,4 +1,4 @@
-//! The admission service and the people behind it: stamped declarations, requests and reviews.
+//! Stands in for the admission service: builds stamped namespace declarations, requests and reviews for test users.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use ed25519_dalek::SigningKey;
 const KEY_ID: &str = "stamp-1";
 const KUBERNETES_NAMESPACE: &str = "confman";
 
-/// Signs what people ask for.
+/// Signs stamps on behalf of test users.
 pub(crate) struct Stamper {
     cluster_id: ClusterId,
     key: SigningKey,
@@ -33,7 +33,7 @@ impl Stamper {
         }
     }
 
-    /// The public key as the cluster learns it.
+    /// Returns the public key in the form that the cluster registers.
     pub(crate) fn key(&self, not_after: Timestamp) -> StampKey {
         StampKey {
             key_id: KEY_ID.to_owned(),
@@ -46,7 +46,7 @@ impl Stamper {
         Signed::sign(statement, KEY_ID, &self.key)
     }
 
-    /// A login of `who`, issued at `time`.
+    /// Builds a login stamp for `username`, issued at `time`.
     pub(crate) fn login(&self, username: &str, public_key: [u8; 32], time: Timestamp) -> Signed<LoginStatement> {
         self.sign(LoginStatement {
             cluster_id: self.cluster_id.clone(),
@@ -56,7 +56,7 @@ impl Stamper {
         })
     }
 
-    /// A declaration of `path` by the object `name`, asked for by `root`.
+    /// Builds the declaration of namespace `path` by the Kubernetes object `name`, stamped for the user `root`.
     pub(crate) fn declare(
         &self,
         name: &str,
@@ -77,7 +77,7 @@ impl Stamper {
         self.declare_governed(name, path, governance)
     }
 
-    /// A declaration of the namespace at `path` with `governance`, by root.
+    /// Like `declare`, but with full governance settings.
     pub(crate) fn declare_governed(&self, name: &str, path: &str, governance: Governance) -> DeclareNamespace {
         let path = NamespacePath::parse(path).expect("a valid path");
         let stamp = self.sign(GovernanceStatement {
@@ -102,7 +102,7 @@ impl Stamper {
         }
     }
 
-    /// A request by `who` to put `json` under `key` of the namespace that the object `namespace_ref` declares.
+    /// Builds a request by `username` to set `key` to `json` in the namespace declared by the object `namespace_ref`.
     pub(crate) fn submit(&self, id: &str, username: &str, namespace_ref: &str, key: &str, json: &str) -> SubmitRequest {
         let spec = RequestSpec {
             namespace_ref: namespace_ref.to_owned(),
@@ -135,7 +135,7 @@ impl Stamper {
         }
     }
 
-    /// A review of `request` by `who`.
+    /// Builds a review of `request` by `username`.
     pub(crate) fn review(&self, request: &PublishRequest, username: &str, decision: Decision) -> ReviewRequest {
         let review = self.sign(ReviewStatement {
             cluster_id: self.cluster_id.clone(),

@@ -1,4 +1,4 @@
-//! More writes than a node can take: what waits is bounded, and whoever would wait too is told so at once.
+//! Tests write backpressure: the queue of pending writes is bounded, and excess writes are rejected immediately.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use futures::FutureExt as _;
 use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
-/// Asserts that `answer` says to come back, and that it took no time to find out.
+/// Asserts that `response` is a prompt 503 with `Retry-After`.
 pub(crate) fn assert_overloaded(response: &HttpResponse, elapsed: Duration) {
     assert!(elapsed < limits::LEADER_WAIT.duration(), "{elapsed:?}");
     response.assert_problem(ProblemType::Overloaded);
@@ -22,7 +22,7 @@ pub(crate) fn assert_overloaded(response: &HttpResponse, elapsed: Duration) {
 async fn write_is_rejected_immediately_when_queue_is_full() {
     let dev = DevNode::start().await;
     let proposer = &dev.node.app().proposer;
-    // Whoever offers a write keeps its place until it has looked at the answer, and these look only once.
+    // A proposal holds its queue slot until its future completes, and these futures are polled only once.
     let (mut waiting, mut rejected) = (Vec::new(), None);
     while rejected.is_none() && waiting.len() <= limits::WRITES.value {
         let command = Proposed::CompareReplicas(CompareReplicas::default());

@@ -6,17 +6,17 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use crate::wait::eventually;
 
-/// The program under test.
+/// Path of the `confman-node` binary under test.
 pub(crate) const NODE_BINARY: &str = env!("CARGO_BIN_EXE_confman-node");
 
-/// A running program; killed when dropped.
+/// A child process, killed on drop. Prints the end of its log if the test panics.
 pub(crate) struct Process {
     child: Child,
     log: PathBuf,
 }
 
 impl Process {
-    /// Starts `command` with its standard error in `log`.
+    /// Spawns `command`, appending its stderr to `log`.
     pub(crate) fn start(mut command: Command, log: &Path) -> Self {
         let file = File::options()
             .create(true)
@@ -41,13 +41,13 @@ impl Process {
         &mut self.child
     }
 
-    /// Kills without warning, like a power switch.
+    /// Sends `SIGKILL` and waits for the process to exit.
     pub(crate) fn kill(&mut self) {
         self.child.kill().expect("a child can be killed");
         self.child.wait().expect("a killed child ends");
     }
 
-    /// Sends it a signal, such as `-STOP`.
+    /// Sends a signal, given in `kill` syntax such as `-STOP`.
     pub(crate) fn signal(&self, signal: &str) {
         let sent = Command::new("kill")
             .arg(signal)
@@ -56,13 +56,12 @@ impl Process {
         assert!(sent.expect("kill runs").success());
     }
 
-    /// Asks to stop with `signal` and waits until it has.
+    /// Sends `signal` and waits for the process to exit.
     pub(crate) async fn stop(&mut self, signal: &str) -> ExitStatus {
         self.signal(signal);
         self.wait_exit().await
     }
 
-    /// Waits until it has ended.
     pub(crate) async fn wait_exit(&mut self) -> ExitStatus {
         eventually("the process ends", async || self.try_wait().ok_or("still running")).await
     }

@@ -1,4 +1,4 @@
-//! What the operator reads: the values of projected namespaces and of no other, numbers, and every change.
+//! Tests what the operator can read: values of projected namespaces only, status counts, and every change event.
 
 use confman_api::client::WatchEvent;
 use confman_api::problem::{Problem, ProblemType};
@@ -26,7 +26,7 @@ async fn operator_reads_values_of_projected_namespaces_only() {
     let rejected = node_client.projection(&query("/apps", false)).await;
     let rejected = rejected.expect_err("nobody has agreed to it");
     assert_eq!(rejected.problem().and_then(Problem::kind), Some(ProblemType::Forbidden));
-    // A role above does not open what is below.
+    // A role in the child namespace gives no access to its parent.
     let readers = [(Role::Viewer, "user:system:confman-courier")];
     let below = cluster.stamper.declare("web", "/apps/web", &readers, None);
     node_client

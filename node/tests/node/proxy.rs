@@ -1,4 +1,4 @@
-//! An HTTP proxy with Basic authentication. It knows one host, which it maps to a loopback server, and refuses all others.
+//! A test HTTP proxy with Basic authentication. It maps one host name to a loopback server and rejects all others.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::task::AbortOnDropHandle;
 
 const USERNAME: &str = r"corp\ada";
-/// With the characters that need escaping in a URL.
+/// Includes the characters that need escaping in a URL.
 const PASSWORD: &str = "p@ss:w/rd%41 #?";
 
 pub(crate) struct Proxy {
@@ -39,7 +39,7 @@ impl Proxy {
         }
     }
 
-    /// The variables that make a node use it.
+    /// Returns the environment that makes a node use this proxy.
     pub(crate) fn environment(&self) -> Vec<(&'static str, String)> {
         vec![
             ("CONFMAN_EGRESS_PROXY", format!("http://{}", self.address)),
@@ -48,7 +48,7 @@ impl Proxy {
         ]
     }
 
-    /// The first request line of each connection so far.
+    /// Returns the first request line of each connection so far.
     pub(crate) fn requests(&self) -> Vec<String> {
         self.requests.lock().clone()
     }

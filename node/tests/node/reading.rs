@@ -1,4 +1,4 @@
-//! What programs see that read their settings: when an inherited value changes, which key is on its way out, and what may be kept.
+//! Tests reads as applications use them: long polls on inherited values, deprecation notices and cache headers.
 
 use reqwest::Method;
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
-/// `/shop` and `/shop/web`, which inherits.
+/// Creates `/shop` and its inheriting child `/shop/web`.
 async fn setup() -> DevNode {
     let dev = DevNode::start().await;
     dev.create_namespace("/shop", json!({"inherit": true})).await;

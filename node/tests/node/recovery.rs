@@ -1,4 +1,4 @@
-//! Backups, what is restored from them, and a cluster that has lost its majority for ever.
+//! Tests backup, restore, and recovery from permanent quorum loss.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ pub(crate) async fn send_request(cluster: &Cluster, method: Method, path: &str, 
     }
 }
 
-/// Writes a key of `/`; its log index.
+/// Writes `key` in the root namespace and returns the log index.
 pub(crate) async fn put(cluster: &Cluster, key: &str, value: impl Serialize) -> u64 {
     let response = cluster.api(0).put(&format!("/config/{key}"), value).await;
     response.assert_status(200);
@@ -54,7 +54,7 @@ pub(crate) fn file_url(dir: &Path) -> String {
     format!("file://{}", dir.display())
 }
 
-/// Runs the program with `arguments`, as the owner of the first volume of `new`.
+/// Runs `confman-node` with `arguments` against the volume and identity of node 0 of `new`.
 pub(crate) fn run_node_command(new: &Cluster, arguments: &[&str], environment: &[(&'static str, String)]) -> Output {
     let mut command = Command::new(NODE_BINARY);
     command.args(arguments).envs(environment.iter().cloned());
@@ -81,7 +81,7 @@ pub(crate) fn assert_succeeded(output: &Output) {
     assert!(output.status.success(), "{}", output_text(output));
 }
 
-/// Restores every backup at `place` to see whether that is possible.
+/// Runs `backups --verify-in`, which test-restores every backup at `backup_url`.
 fn verify_backups(backup_url: &str) -> Output {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut command = Command::new(NODE_BINARY);
@@ -92,7 +92,7 @@ fn verify_backups(backup_url: &str) -> Output {
     output
 }
 
-/// A cluster to restore into, with a place for a second node.
+/// Prepares a cluster to restore into, with one spare node.
 pub(crate) fn new_cluster() -> Cluster {
     Cluster::prepare(Settings::nodes(1).with_spares(1).direct_writes())
 }
@@ -166,7 +166,7 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
         request.text
     );
 
-    // A position after the backup is of a log that is gone, also once the new log is further.
+    // Positions after the backup belong to the lost log, even once the new log has passed them.
     let after = put(&new, "last", "new").await;
     assert!(after > lost + 1_000_000);
     let positions = [(lost, Some("recovered")), (kept, None), (after, None)];
@@ -185,7 +185,7 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
     assert_eq!(found.expect("it is there").value.get(), "\"new\"");
 }
 
-/// Why a watch from `position` begins anew; none if it goes on.
+/// Returns the reset reason for a watch resumed at `position`, or `None` if it resumes normally.
 async fn watch_reset_reason(cluster: &Cluster, position: u64) -> Option<String> {
     let mut request = WatchRequest::new(cluster, "?recursive=true");
     request.last_id = Some(position.to_string());
@@ -204,7 +204,7 @@ async fn bucket_backup_restores_to_requested_log_index() {
     for number in 0..5 {
         indexes.push(put(&old, "number", number).await);
     }
-    // More than one part of an upload.
+    // Write poorly compressible data to enlarge the upload.
     let mut noise = String::new();
     for number in 0..400_000_u32 {
         write!(noise, "{:08x}", number.wrapping_mul(2_654_435_761)).expect("a text takes more");
@@ -241,7 +241,7 @@ async fn bucket_backup_restores_to_requested_log_index() {
     assert!(!rejected.status.success());
     let last = format!("to {})", backup.last_index);
     assert_output_contains(&rejected, &last);
-    // What is left of the refusal does not stand in the way.
+    // The failed restore leaves nothing behind that blocks a retry.
     assert_succeeded(&run_node_command(&beyond, &["restore"], &environment));
 }
 
@@ -275,7 +275,7 @@ async fn init_container_restores_once_on_first_node_only() {
     }
 }
 
-/// The first table of a snapshot in `files`.
+/// Returns the first SST file in the snapshot directory `files`.
 fn first_sst_file(files: &Path) -> PathBuf {
     let files = std::fs::read_dir(files).expect("the files are there");
     let mut files = files.map(|entry| entry.expect("an entry").path());
@@ -283,7 +283,7 @@ fn first_sst_file(files: &Path) -> PathBuf {
     table.expect("a table")
 }
 
-/// Damages the file at `path`; what it was.
+/// Corrupts the file at `path` and returns its original contents.
 fn corrupt_file(path: &Path) -> Vec<u8> {
     let intact = std::fs::read(path).expect("the file is there");
     let mut damaged = intact.clone();
@@ -416,7 +416,7 @@ async fn last_surviving_volume_recovers_into_new_cluster_once() {
     }
     let committed = put(&old, "last", "committed").await;
     old.wait_all_applied(committed).await;
-    // The leader alone: what it takes now is in its log and on nobody else's disk.
+    // With only the leader left, the next write reaches its log and no other disk.
     let leader = old.leader().await;
     for node in 0..3 {
         if node != leader {
@@ -452,7 +452,7 @@ async fn last_surviving_volume_recovers_into_new_cluster_once() {
     }
     assert_audit_chain_valid(&new).await;
     join(&mut new, 0, 1).await;
-    // It keeps its own volume from then on.
+    // The recovered volume survives a restart.
     new.kill(0);
     new.start_ready(0).await;
     assert_eq!(value(&new, "key-7").await, Some(json!(7)));

@@ -1,4 +1,5 @@
-//! This build opens the volumes, the backup and the audit export that each release wrote, and answers as that release did.
+//! Compatibility tests: this build must open the volumes, backup and audit export recorded from each release, and
+//! return the same responses.
 
 mod record;
 mod version_two;
@@ -35,7 +36,7 @@ pub(crate) struct Release {
 }
 
 impl Release {
-    /// Oldest first.
+    /// Lists the releases, oldest first.
     fn all() -> impl Iterator<Item = Self> {
         include_str!("../../../e2e/testdata/releases.txt").lines().map(|line| {
             let words: Vec<_> = line.split(' ').collect();
@@ -46,13 +47,13 @@ impl Release {
         })
     }
 
-    /// Written by [`record`].
+    /// Path of the release's archive, which [`record`] writes.
     fn archive(self) -> String {
         format!("{TESTDATA}/{}/data.tar.gz", self.version)
     }
 }
 
-/// The node in `CONFMAN_RELEASED`, as `e2e/scripts/released` builds it, and its release.
+/// Returns the binary in `CONFMAN_RELEASED`, built by `e2e/scripts/released`, and its release.
 pub(crate) fn released_node() -> (PathBuf, Release) {
     let directory = std::env::var_os("CONFMAN_RELEASED").expect("CONFMAN_RELEASED is set");
     let node = Path::new(&directory).join("confman-node");
@@ -66,7 +67,7 @@ fn run(command: &mut Command) {
     assert!(output.status.success(), "{command:?}: {}", output_text(&output));
 }
 
-/// The write whose idempotency key is in the recording.
+/// Sends the write whose idempotency key is part of the recording.
 async fn idempotent_write(cluster: &Cluster) -> HttpResponse {
     let url = format!("http://{}/api/v1/config/open/once", cluster.http_address(0));
     let call = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");
@@ -97,7 +98,7 @@ impl Recording {
     }
 
     fn unpack(release: Release) -> Self {
-        // Shown if the test fails.
+        // Identifies the release in the output of a failed test.
         eprintln!("recording of release {}", release.version);
         let directory = tempfile::tempdir().expect("a temporary directory");
         run(Command::new("tar")
@@ -118,7 +119,7 @@ impl Recording {
         std::fs::read_to_string(self.path(name)).expect("the file was recorded")
     }
 
-    /// What the release answered, by path.
+    /// Returns the release's recorded responses by path.
     fn responses(&self) -> BTreeMap<String, Value> {
         serde_json::from_str(&self.read("responses.json")).expect("JSON")
     }
@@ -146,7 +147,7 @@ impl Recording {
     }
 }
 
-/// Responses may gain fields, and nothing else.
+/// Asserts that `found` equals `recorded`, except that objects may have gained fields.
 fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     match (found, recorded) {
         (Value::Object(found), Value::Object(recorded)) => {
@@ -164,7 +165,7 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     }
 }
 
-/// Checks every recorded response, then finishes what the release left open.
+/// Checks every recorded response, then completes the requests that the release left open.
 async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     recording.assert_responses(cluster, |_| true).await;
     let webhooks = send_request(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
@@ -224,7 +225,7 @@ async fn released_data_is_unchanged_at_newest_cluster_version() {
         })
         .await;
         recording.assert_responses(&cluster, |_| true).await;
-        // Replays the entries of the release and the one that raised the version.
+        // Restart to replay the release's entries together with the one that raised the version.
         cluster.kill(0);
         start(&mut cluster).await;
         assert_unchanged_and_usable(&recording, &cluster).await;
@@ -283,7 +284,7 @@ async fn released_backup_restores() {
         let restored = run_node_command(&cluster, &["restore", "--backup-url", &backup_url], &[]);
         assert!(restored.status.success(), "{}", output_text(&restored));
         start(&mut cluster).await;
-        // A restore withdraws open requests, and audits that.
+        // A restore withdraws open requests and audits the withdrawal, so those responses differ.
         let is_kept = |path: &str| !path.starts_with("/publish-requests") && !path.starts_with("/audit");
         recording.assert_responses(&cluster, is_kept).await;
     }

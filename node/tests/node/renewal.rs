@@ -1,4 +1,4 @@
-//! Certificates are renewed while nodes run, and each is worth something in the hands of its own member only.
+//! Tests certificate renewal on running nodes, and that a certificate is valid only for its own member.
 
 use confman_node::net::tls::{CertificateRole, NodeCertificate, TlsDirectory};
 use confman_node::raft::channel::Connector;
@@ -15,7 +15,7 @@ use crate::status::start_admin_cluster;
 use crate::trust::is_accepted;
 use crate::wait::eventually;
 
-/// Gives every node a new certificate of `issuer`, and waits until each has taken it up.
+/// Issues every node a new certificate from `issuer` and waits until each has loaded it.
 async fn renew(cluster: &Cluster, issuer: &TestCa, trusted: &[&TestCa]) {
     let reload_count = |index: u8| cluster.log(index).matches("a new certificate is in use").count();
     for index in 0..3 {
@@ -39,7 +39,7 @@ async fn certificates_and_ca_rotate_without_restart() {
     renew(&cluster, &next, &[&cluster.authority, &next]).await;
     renew(&cluster, &next, &[&next]).await;
     cluster.authority = next;
-    // Whoever comes back trusts the new authority only, and meets nodes that began under the old one.
+    // The restarted node trusts only the new CA and connects to nodes that started under the old one.
     let follower = cluster.follower().await;
     cluster.kill(follower);
     put(&cluster, (follower + 1) % 3, "meanwhile").await.assert_status(200);
@@ -82,7 +82,7 @@ async fn expired_and_foreign_certificates_are_rejected_and_counted() {
     .await;
 }
 
-/// Connections to the node `to`, as the node `from` with the certificate of node `certificate`.
+/// Returns gRPC clients for node `to` that claim the node ID `from` and present the certificate of node `certificate`.
 pub(crate) async fn peer_clients(cluster: &Cluster, from: u64, certificate: u8, to: u8) -> MemberClients {
     let dir = TlsDirectory {
         path: cluster.path(&format!("tls-{certificate}")),
@@ -99,7 +99,7 @@ pub(crate) async fn peer_clients(cluster: &Cluster, from: u64, certificate: u8, 
     clients.expect("a usable address")
 }
 
-/// Asks node 0 for its report, as the node `from` with the certificate of node `certificate`.
+/// Requests node 0's report, claiming the node ID `from` with the certificate of node `certificate`.
 async fn request_report(cluster: &Cluster, from: u64, certificate: u8) -> Result<(), String> {
     let mut clients = peer_clients(cluster, from, certificate, 0).await;
     let response = clients.control.report(Frame::default()).await;

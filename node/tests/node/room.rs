@@ -1,4 +1,4 @@
-//! A volume that fills up: writes stop before it is full, reads go on, and so does the node when there is room again.
+//! Tests low disk space: writes stop before the volume is full, reads continue, and writes resume once space is freed.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -15,12 +15,12 @@ use crate::http::{ApiClient, HttpRequest};
 use crate::process::{NODE_BINARY, Process};
 use crate::wait::eventually;
 
-/// Mounts a file system of its own at the volume, in a mount namespace of its own, and becomes the node.
+/// Shell script that mounts a small tmpfs as the volume, in a private mount namespace, and then execs the node.
 const START_SCRIPT: &str = "mount -t tmpfs -o size=256m tmpfs \"$1\" && exec \"$0\" dev --port 0 --data-dir \"$1\"";
-/// Left free by the file that takes the room: less than the eighth of the volume that stays free.
+/// Space that `fill` leaves free. It is below the node's reserve of one eighth of the volume.
 const FREE_BYTES_AFTER_FILL: u64 = 16 << 20;
 
-/// Takes all room but [`FREE_BYTES_AFTER_FILL`], with one file in `folder`.
+/// Creates a ballast file in `dir` that uses all but `FREE_BYTES_AFTER_FILL` of the volume.
 fn fill(dir: &Path) {
     let volume = rustix::fs::statvfs(dir).expect("the volume can be asked");
     let file = File::create(dir.join("ballast")).expect("there is room for a file");
@@ -28,16 +28,16 @@ fn fill(dir: &Path) {
     rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, bytes).expect("there is room");
 }
 
-/// The absolute `path` in the mount namespace of `process`.
+/// Translates an absolute `path` in the mount namespace of `process` to one that this process can open.
 fn path_in_mount_namespace(process: &mut Process, path: &Path) -> PathBuf {
     format!("/proc/{}/root{}", process.child().id(), path.display()).into()
 }
 
-/// One node on a volume of 256 MiB.
+/// One node on a 256 MiB volume.
 struct SmallVolumeNode {
     process: Process,
     api: ApiClient,
-    /// The volume, as seen from here.
+    /// The volume's path as seen from the test process.
     volume: PathBuf,
     _dir: tempfile::TempDir,
 }

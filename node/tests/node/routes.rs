@@ -1,4 +1,4 @@
-//! Every route of the table against every kind of credentials.
+//! Tests every route in the route table with each kind of credential.
 
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
 
@@ -6,13 +6,13 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::{HttpRequest, HttpResponse};
 use crate::workflow::{declare_apps, publish};
 
-/// Every answer carries it back, whatever else it says.
+/// Every response must echo this ID, whatever its status.
 const CORRELATION_ID: &str = "routes-17";
 
-/// A path that the pattern of `route` matches and that names something.
+/// Returns a path that matches the pattern of `route` and refers to existing test data.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "what the rows without an exception of their own have"
+    reason = "the wildcard is the default for unlisted routes"
 )]
 fn example_path(route: &Route) -> String {
     let path = match route.id {
@@ -62,7 +62,7 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> HttpRespon
         Port::Metrics => cluster.metrics_address(0),
         Port::Internal => unreachable!("the internal port is tested by its handshake"),
     };
-    // A stream has no end to wait for, but it begins like any answer.
+    // A stream never ends, so use HEAD to get only its status and headers.
     let method = if is_stream(route) && key == Some(&cluster.reader_key) {
         reqwest::Method::HEAD
     } else {
@@ -80,10 +80,10 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> HttpRespon
     response
 }
 
-/// A body that the route takes.
+/// Returns a request body for `route`.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "what the rows without an exception of their own have"
+    reason = "the wildcard is the default for unlisted routes"
 )]
 fn example_body(route: &Route) -> &'static str {
     match route.id {
@@ -101,20 +101,20 @@ fn example_body(route: &Route) -> &'static str {
     }
 }
 
-/// What a caller with a key but no role gets: nothing may be known to exist.
+/// The expected status for a valid key without any role. It must not reveal what exists.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "what the rows without an exception of their own have"
+    reason = "the wildcard is the default for unlisted routes"
 )]
 fn status_without_role(route: &Route) -> u16 {
     match route.id {
-        // They list what the caller may read: nothing. Parsing reads no state.
+        // Listings succeed but are empty, and parsing reads no state.
         RouteId::Parse | RouteId::Whoami | RouteId::ListNamespaces | RouteId::ListPublishRequests => 200,
         _ => 404,
     }
 }
 
-/// What a viewer of the namespace gets.
+/// The expected status for a viewer of the namespace.
 fn status_for_viewer(route: &Route) -> u16 {
     match route.id {
         RouteId::WriteConfig
@@ -130,7 +130,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::DeleteNamespace
         | RouteId::WriteSchema
         | RouteId::IssueKey => 403,
-        // Nobody gave them a role on the root, drafts are for editors, keys for admins, and there is no schema.
+        // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema exists.
         RouteId::ListRoot
         | RouteId::AuditRoot
         | RouteId::AdminAuditRoot
@@ -152,7 +152,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::TakeBackup
         | RouteId::ListBackups
         | RouteId::ReadSchema => 404,
-        // It is published.
+        // The request is already published.
         RouteId::DecidePublishRequest => 409,
         RouteId::ReadConfig
         | RouteId::Effective

@@ -1,4 +1,4 @@
-//! A real server that speaks S3, on the loopback address.
+//! Runs a real S3-compatible server on a loopback address.
 
 use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
@@ -8,18 +8,18 @@ use tempfile::TempDir;
 use crate::process::Process;
 use crate::wait::eventually;
 
-/// The script that installs the server and, given arguments, runs it.
+/// Installs the server and, if given arguments, runs it.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
 pub(crate) const ACCESS_KEY_ID: &str = "confman-test";
 pub(crate) const SECRET_ACCESS_KEY: &str = "not-much-of-a-secret";
 
-/// A loopback address for a server that cannot report the port it chose.
+/// Returns a free loopback address, for servers that cannot report the port they chose.
 pub(crate) fn free_address() -> SocketAddr {
     let port = TcpListener::bind("127.0.0.1:0").expect("a free port");
     port.local_addr().expect("an address")
 }
 
-/// The server; gone when dropped.
+/// A running S3 server, stopped on drop.
 pub(crate) struct S3Server {
     pub(crate) address: String,
     _process: Process,
@@ -27,12 +27,12 @@ pub(crate) struct S3Server {
 }
 
 impl S3Server {
-    /// With an empty bucket `backups`.
+    /// Starts a server with an empty `backups` bucket.
     pub(crate) async fn start() -> Self {
         let installed = Command::new(SCRIPT).status().expect("the script runs");
         assert!(installed.success(), "the server can be installed");
         let dir = tempfile::tempdir().expect("a temporary folder");
-        // Every folder is a bucket.
+        // The server treats each directory as a bucket.
         std::fs::create_dir_all(dir.path().join("buckets/backups")).expect("the folder can be made");
         let address = free_address().to_string();
         let mut command = Command::new(SCRIPT);
@@ -53,7 +53,7 @@ impl S3Server {
         server
     }
 
-    /// What a program needs to keep backups at `url`.
+    /// Returns the environment that makes a node store backups at `url` on this server.
     pub(crate) fn environment(&self, url: &str) -> Vec<(&'static str, String)> {
         vec![
             ("CONFMAN_BACKUP_URL", url.to_owned()),

@@ -1,4 +1,4 @@
-//! Real schemas over HTTP: older drafts, large files, and references to stored schemas.
+//! Tests realistic schemas over HTTP: older drafts, large files and references to stored schemas.
 
 use confman_api::problem::ProblemType;
 use http::Method;
@@ -42,7 +42,7 @@ async fn large_draft_7_schema_is_stored_and_referenced() {
     let shown = ada.get("/schemas/shared/types?revision=1").await;
     assert_eq!(shown.json()["schema"]["definitions"]["port"]["maximum"], i64::MAX);
 
-    // Carol may not read the stored schema, and cannot tell what is in it.
+    // Carol may not read the stored schema, and the errors must not reveal its contents.
     for schema in [port("/definitions/port"), port("/definitions/none")] {
         for rejected in [
             carol.put("/namespaces/db:schema", inline(&schema)).await,
@@ -59,7 +59,7 @@ async fn large_draft_7_schema_is_stored_and_referenced() {
         dangling.text
     );
 
-    // Nor through a schema that she may read.
+    // She also cannot reach it through a schema that she may read.
     ada.put("/schemas/db", port("/definitions/port"))
         .await
         .assert_status(200);

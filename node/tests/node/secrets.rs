@@ -1,4 +1,5 @@
-//! Secrets in lists, views, histories and drafts: shown to who may read them, and nowhere else.
+//! Tests that secrets appear in listings and views only for authorized readers, and never in histories, diffs or
+//! drafts.
 
 use confman_api::problem::ProblemType;
 use confman_core::namespace::{Governance, SchemaBinding};
@@ -8,7 +9,7 @@ use serde_json::json;
 use crate::views::AppsTree;
 use crate::writing::DevNode;
 
-/// A namespace with a key that is sealed and one that is only sensitive, both written twice; the stranger views it.
+/// Creates `/vault` with an encrypted and a sensitive key, each written twice. The stranger key is a viewer.
 async fn setup() -> AppsTree {
     let tree = AppsTree::new().await;
     let schema = r#"{"properties":{"token":{"x-confman-encrypted":true},"pin":{"x-confman-sensitive":true}}}"#;
@@ -136,7 +137,7 @@ async fn new_encryption_key_is_loaded_without_restart() {
     let token = async |tree: &AppsTree| tree.get(path, "text/plain").await.text;
     assert_eq!(token(&tree).await, "hunter2", "of the key before");
     tree.put("/vault/token", "\"hunter3\"").await;
-    // Alone it opens what it has sealed.
+    // The new key alone decrypts the value that was written after the reload.
     tree.cluster.kill(0);
     std::fs::write(&file, next).expect("the keys can be written");
     tree.cluster.start_ready(0).await;

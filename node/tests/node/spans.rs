@@ -1,4 +1,4 @@
-//! Spans, as an OTLP receiver gets them over a real socket.
+//! Tests span export to an OTLP receiver over a real socket.
 
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,7 @@ use crate::process::{NODE_BINARY, Process};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-/// Keeps every span that it gets.
+/// An OTLP collector that stores every span it receives.
 #[derive(Clone, Default)]
 struct SpanCollector {
     spans: Arc<Mutex<Vec<Span>>>,
@@ -40,7 +40,7 @@ impl TraceService for SpanCollector {
 }
 
 impl SpanCollector {
-    /// Listens, and says where.
+    /// Starts the collector and returns it with its endpoint URL.
     async fn start() -> (Self, String) {
         let collector = Self::default();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
@@ -84,7 +84,7 @@ fn find_span<'a>(spans: &'a [Span], name: &str) -> Option<&'a Span> {
 const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const CALLER_SPAN_ID: &str = "00f067aa0ba902b7";
 const REQUEST_SPAN: &str = "PUT /api/v1/config/{*path}";
-/// Every span of a forwarded write, with the one it is a part of.
+/// The spans of a forwarded write, as (name, parent name).
 const SPAN_TREE: [(&str, &str); 5] = [
     ("propose", REQUEST_SPAN),
     ("forward to the leader", "propose"),
@@ -165,7 +165,7 @@ async fn forwarded_write_produces_one_span_tree() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unresponsive_collector_does_not_block_requests() {
-    // Connections are accepted by the system and never answered.
+    // The kernel accepts connections on this socket, but nothing ever responds.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = silent.local_addr().expect("it is bound");
     let dir = tempfile::tempdir().expect("a temporary folder");

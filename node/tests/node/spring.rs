@@ -1,4 +1,5 @@
-//! The Spring Cloud Config routes: which namespaces an application gets, and who may read them. `make spring` runs the real client.
+//! Tests the Spring Cloud Config routes: which namespaces an application receives, and who may read them. `make spring`
+//! runs the real client.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -72,7 +73,8 @@ async fn application_gets_only_sources_its_caller_may_read() {
     let response = get("/spring/apps/web/eu,prod", eu_only).await;
     response.assert_problem(ProblemType::Forbidden);
 
-    // No challenge makes a browser ask for Basic credentials, and other routes refuse them.
+    // There is no Basic challenge, which would make browsers prompt for a password, and other routes reject Basic
+    // credentials.
     for (path, key) in [("/spring/apps/web/eu", "wrong"), ("/api/v1/effective/apps", all)] {
         let response = get(path, key).await;
         response.assert_problem(ProblemType::Unauthorized);

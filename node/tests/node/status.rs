@@ -1,4 +1,4 @@
-//! How the cluster does, as its admins see it.
+//! Tests the cluster status API, and provides clusters in which the reader key is a root admin.
 
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
 use confman_api::internal::MemberRole;
@@ -7,18 +7,18 @@ use confman_core::principal::Principal;
 use crate::cluster::{Cluster, Settings};
 use crate::workflow::{declare_apps, publish, reader_client};
 
-/// A cluster whose reader is an admin of `/`.
+/// Starts a cluster in which the reader key is a root admin.
 pub(crate) async fn start_admin_cluster(settings: Settings) -> Cluster {
     bootstrap_with_admin_key(Cluster::start(settings)).await
 }
 
-/// The same with three nodes that take direct writes and compare their replicas every so many `seconds`.
+/// Like `start_admin_cluster`, with three nodes, direct writes and a consistency check every `seconds`.
 pub(crate) async fn start_with_compare_interval(seconds: &str) -> Cluster {
     let settings = Settings::nodes(3).direct_writes();
     start_admin_cluster(settings.with_env("CONFMAN_COMPARE_INTERVAL_SECONDS", seconds)).await
 }
 
-/// Bootstraps nodes that run, with the reader as an admin of `/`.
+/// Bootstraps the running nodes, making the reader key a root admin.
 pub(crate) async fn bootstrap_with_admin_key(cluster: Cluster) -> Cluster {
     let reader = Principal::api_key("reader");
     cluster.ready(|body| body.root_admins.push(reader)).await

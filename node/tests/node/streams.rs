@@ -1,4 +1,4 @@
-//! Server-sent events as a plain client reads them: raw bytes of one connection, cut wherever a test wants.
+//! A minimal server-sent events client that reads one raw connection, so that tests can disconnect at any point.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::cluster::Cluster;
 use crate::wait::DEADLINE;
 
-/// One event of a stream.
+/// A server-sent event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Event {
     pub(crate) id: Option<String>,
@@ -23,14 +23,14 @@ impl Event {
     }
 }
 
-/// An open stream.
+/// An open watch stream.
 pub(crate) struct EventStream {
     response: Response,
     text: String,
     pub(crate) heartbeats: usize,
 }
 
-/// What to ask for.
+/// The parameters of a watch request.
 #[derive(Clone)]
 pub(crate) struct WatchRequest<'a> {
     pub(crate) node: u8,
@@ -58,7 +58,7 @@ impl<'a> WatchRequest<'a> {
         request.send().await.expect("an answer")
     }
 
-    /// Opens the stream; gives its first event too.
+    /// Opens the stream and returns it with its first event.
     pub(crate) async fn open(&self, cluster: &Cluster) -> (EventStream, Event) {
         let response = self.send(cluster).await;
         assert_eq!(response.status().as_u16(), 200, "{:?}", response.text().await);
@@ -74,12 +74,12 @@ impl<'a> WatchRequest<'a> {
 }
 
 impl EventStream {
-    /// The next event; none after the last. Heartbeats alone do not keep it waiting for ever.
+    /// Returns the next event, or `None` at the end of the stream. Panics after `DEADLINE`, even if heartbeats arrive.
     pub(crate) async fn next(&mut self) -> Option<Event> {
         timeout(DEADLINE, self.read_event()).await.expect("an event")
     }
 
-    /// Asserts that the next event closes the stream for this reason.
+    /// Asserts that the next event closes the stream with `reason`.
     pub(crate) async fn assert_closed(&mut self, reason: &str) {
         let last = self.next().await.expect("a last event");
         assert_eq!((last.name.as_str(), last.data), ("closed", json!({"reason": reason})));
@@ -103,7 +103,7 @@ impl EventStream {
         }
     }
 
-    /// Waits for more bytes; false if none come any more.
+    /// Buffers the next chunk. Returns `false` at the end of the stream.
     async fn read_chunk(&mut self) -> bool {
         let chunk = timeout(DEADLINE, self.response.chunk())
             .await
@@ -117,7 +117,7 @@ impl EventStream {
         }
     }
 
-    /// Waits until the stream has said that it lives.
+    /// Waits for a heartbeat and returns how long that took.
     pub(crate) async fn wait_heartbeat(&mut self) -> Duration {
         let started = std::time::Instant::now();
         while !self.text.contains(":\n\n") {

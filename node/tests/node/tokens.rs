@@ -1,4 +1,4 @@
-//! Tokens of a real issuer: a node fetches its keys, follows their rotation, and goes on while it is away.
+//! Tests OIDC tokens against a real issuer: key fetching, key rotation and issuer outages.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -13,7 +13,7 @@ fn whoami(cluster: &Cluster, token: &str) -> HttpRequest {
     cluster.api(0).with_token(token).get("/whoami")
 }
 
-/// A cluster that trusts `issuers`.
+/// Starts a cluster that trusts `issuers`.
 async fn cluster_trusting(issuers: &[&Server]) -> Cluster {
     let mut issuers: Vec<_> = issuers.iter().map(|issuer| issuer.settings()).collect();
     for (issuer, realm) in issuers.iter_mut().zip(["corp", "partner"]) {

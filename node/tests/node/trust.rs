@@ -1,4 +1,4 @@
-//! Who may speak on which port is decided in the handshake.
+//! Tests mutual TLS on the peer and internal ports, and re-authentication of forwarded writes.
 
 use std::sync::Arc;
 
@@ -15,8 +15,8 @@ use crate::certificates::{TestCa, TlsIdentity, tls_client};
 use crate::cluster::{Cluster, INTERNAL_PORT, PEER_PORT, Settings};
 use crate::workflow::APPS;
 
-/// True if the node on `port` answers anything inside of the connection. A client of TLS 1.3 learns only then whether
-/// its certificate was accepted (RFC 8446 section 4.4.2.4).
+/// Whether the node on `port` accepts `identity`. Sends a request, since a TLS 1.3 client learns only after the
+/// handshake whether its certificate was accepted (RFC 8446, section 4.4.2.4).
 pub(crate) async fn is_accepted(cluster: &Cluster, port: u16, identity: Option<&TlsIdentity>) -> bool {
     let stream = TcpStream::connect((cluster.ip(0), port))
         .await

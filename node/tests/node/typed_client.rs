@@ -1,4 +1,5 @@
-//! The main job through the typed client alone: a program by its key and two people by their tokens.
+//! Tests the main workflows through the `confman_api` client alone, as an application with an API key and as two users
+//! with tokens.
 
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -29,7 +30,7 @@ use crate::dev_mode::read_banner;
 use crate::http::typed_client;
 use crate::process::{NODE_BINARY, Process};
 
-/// One node in dev mode, and who calls it.
+/// A dev-mode node with a client for each caller.
 struct DevClients {
     dir: tempfile::TempDir,
     process: Process,
@@ -80,7 +81,7 @@ fn one_per_page() -> Paging {
     }
 }
 
-/// Creates a namespace with or without rules of its own.
+/// Creates a namespace, optionally with its own workflow.
 async fn create(client: &Client, namespace: &NamespacePath, workflow: Option<Workflow>) -> NamespaceWrittenView {
     let governance = Governance {
         workflow,
@@ -194,7 +195,7 @@ async fn typed_client_supports_review_workflow() {
     dev.stop().await;
 }
 
-/// Reads `token` and `word` of a namespace by every listing and in every form.
+/// Reads the keys `token` and `word` through every listing and in every representation.
 async fn assert_all_representations(app: &Client, tools: &NamespacePath, word: &ConfigKey) {
     let (mut paging, mut names) = (Some(one_per_page()), Vec::new());
     while let Some(page) = paging {

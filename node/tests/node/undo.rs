@@ -1,4 +1,4 @@
-//! Undo, scheduled publishing and freezes over HTTP, and what the operator learns of them.
+//! Tests undo, scheduled publishing and freezes over HTTP, and how the operator sees them.
 
 use confman_api::problem::ProblemType;
 use confman_api::projection::FailedRollout;
@@ -23,7 +23,7 @@ async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
     .await
 }
 
-/// The request as it is after its approval.
+/// Submits `body` as Ada, approves it as Bob and returns the updated request.
 async fn submit_and_approve(ada: &ApiClient, bob: &ApiClient, body: Value) -> Value {
     let submitted = ada.post("/publish-requests", body).await;
     submitted.assert_status(201);

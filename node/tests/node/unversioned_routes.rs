@@ -1,4 +1,4 @@
-//! `/api/config` and `/api/admin` redirect to `/api/v1`.
+//! Tests that `/api/config` and `/api/admin` redirect to `/api/v1`.
 
 use std::net::SocketAddr;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::http::{HttpRequest, send_raw};
 use crate::writing::DevNode;
 
-/// The status and `Location` of one request without a credential. The redirect is not followed.
+/// Sends an unauthenticated request and returns its status and `Location`, without following the redirect.
 fn send(address: SocketAddr, method: &str, target: &str) -> (u16, Option<String>) {
     let request = format!("{method} {target} HTTP/1.1\r\nhost: other.example\r\nconnection: close\r\n\r\n");
     let response = send_raw(&address.to_string(), request.as_bytes());

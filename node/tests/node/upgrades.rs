@@ -1,5 +1,5 @@
-//! Rolling upgrades and rollbacks under load: from a release to this build, and from this build to a stand-in for the next
-//! cluster version, which writes values by a command that this one does not know.
+//! Tests rolling upgrades and rollbacks under load: from a release to this build, and from this build to a simulated
+//! next cluster version, which writes values with a command that this build does not know.
 
 use std::path::{Path, PathBuf};
 
@@ -17,14 +17,14 @@ use crate::released::released_node;
 use crate::status::{bootstrap_with_admin_key, start_admin_cluster};
 use crate::wait::eventually;
 
-/// Where the program of the next version is.
+/// Names the environment variable that holds the path of the next version's binary.
 const NEXT_BINARY_ENV_VAR: &str = "CONFMAN_NEXT_PROGRAM";
 const ROLLBACK_WINDOW_ENV_VAR: &str = "CONFMAN_ROLLBACK_WINDOW_SECONDS";
-/// How often a node has applied the command that only the next version knows.
+/// Counts the applied commands that only the next version knows.
 const NEW_COMMANDS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"next-put-entry\"}";
 const COMPARISONS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"compare-replicas\"}";
 
-/// Stops one node after the other and starts it as `program`.
+/// Restarts the nodes one at a time with `binary`.
 async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: &str) {
     cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, rollback_window);
     for node in 0..3 {
@@ -34,7 +34,7 @@ async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: 
     }
 }
 
-/// Waits until every member answers, with a program that supports `supported`, in a cluster of version `version`.
+/// Waits until the cluster is at `version` and every member reports that its binary supports `supported`.
 async fn wait_for_versions(cluster: &Cluster, version: u16, supported: u16) {
     eventually("the versions are as expected", async || {
         let status = status(cluster, 0).await;
@@ -50,14 +50,15 @@ async fn wait_for_versions(cluster: &Cluster, version: u16, supported: u16) {
     .await;
 }
 
-/// Waits until `node` has ended by itself, and returns what it has said since `from`.
+/// Waits for `node` to exit with an error and returns its log from byte offset `from`.
 async fn wait_for_failure_log(cluster: &mut Cluster, node: u8, from: usize) -> String {
     let exit_status = cluster.process(node).wait_exit().await;
     assert!(!exit_status.success());
     cluster.log(node).split_off(from)
 }
 
-/// Waits until every node has applied three more replica comparisons: one starts a hash, one ends it, one confirms it.
+/// Waits for three more comparison entries on every node (start, finish and confirm a hash), then asserts that none
+/// diverged.
 async fn assert_no_divergence(cluster: &Cluster) {
     for node in 0..3 {
         let before = metric(cluster, node, COMPARISONS_METRIC).await.unwrap_or(0);
@@ -90,7 +91,7 @@ async fn the_release_upgrades_and_rolls_back_without_divergence() {
         cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, "3600");
         for node in 0..3 {
             assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
-            // The first node joins empty, from a snapshot that the other version wrote.
+            // The first node rejoins empty, from a snapshot that the other version wrote.
             if node == 0 {
                 std::fs::remove_dir_all(cluster.data_dir(node)).expect("the folder was there");
             }
@@ -114,7 +115,7 @@ async fn decide(by: &ApiClient, request: &Value, action: &str) {
         .assert_status(200);
 }
 
-/// Release 0.1.0 could not apply a change set, an undo or a schedule, so none is accepted while a rollback is possible.
+/// Release 0.1.0 cannot apply a change set, undo or schedule, so these must be rejected while a rollback is possible.
 async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) {
     let with = |field: &str, value: &str| json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
     for request in [
@@ -188,13 +189,13 @@ async fn the_release_accepts_change_sets_after_version_raise() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the program of the next version, which `make upgrades` builds"]
+#[ignore = "needs the next version's binary, which `make upgrades` builds"]
 async fn upgrade_can_roll_back_until_version_is_raised() {
     let next = PathBuf::from(
         std::env::var_os(NEXT_BINARY_ENV_VAR).expect("CONFMAN_NEXT_PROGRAM says where the next version is"),
     );
     let current = Path::new(NODE_BINARY);
-    // Replicas that differ would stop.
+    // Run frequent consistency checks, so that a diverged replica would exit.
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
     let mut cluster = start_admin_cluster(settings.with_env("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
     let writer = BackgroundWriter::start(&cluster);

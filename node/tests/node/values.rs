@@ -1,4 +1,4 @@
-//! Reading values: representations, conditions, versions, listings, direct writes.
+//! Tests reading and directly writing values: representations, conditional requests, versions and listings.
 
 use confman_core::access::Role;
 use reqwest::Method;
@@ -7,7 +7,8 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpResponse};
 use crate::workflow::APPS;
 
-/// `/apps`, `/apps/web` and `/apps-other`, where the reader key writes directly; and the API with that key.
+/// Creates `/apps`, `/apps/web` and `/apps-other`, directly writable by the reader key, and returns a client with that
+/// key.
 async fn setup() -> (Cluster, ApiClient) {
     let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
 
@@ -225,12 +226,12 @@ async fn unauthorized_caller_gets_immediate_not_found() {
     let (cluster, api) = setup().await;
     api.put_text("/config/apps/colour", "blue").await.assert_status(200);
     let queries = [
-        // Wrong for a namespace, wrong for a key: which of them a path names is not told.
+        // Invalid for a namespace or for a key. The response must not reveal which of the two the path is.
         "/config/apps?version=1",
         "/config/apps?cursor=nonsense",
         "/config/apps/colour?prefix=c",
         "/config/apps/colour?version=x",
-        // An index that never comes.
+        // An index that will never be reached.
         "/config/apps?consistency=index=99999999999",
         "/config/apps/colour?consistency=index=99999999999",
         "/audit/apps?consistency=index=99999999999",

@@ -1,4 +1,4 @@
-//! A cached view equals what single-key reads, which have no such cache, say after any change.
+//! Tests that after any change, a cached effective view matches single-key reads, which bypass the cache.
 
 use std::fmt::Write as _;
 use std::io::Read as _;
@@ -17,7 +17,7 @@ const NAMESPACES: [&str; 4] = ["/a", "/a/b", "/a/b/c", "/other"];
 const VIEW: &str = "/effective/a/b/c";
 const KEYS: [&str; 3] = ["X", "Y", "Z"];
 
-/// Changes one thing at random. It may be refused, by `final`, by deprecation or because the key is missing.
+/// Makes one random change. It may be rejected because of `final`, deprecation or a missing key.
 async fn apply_random_change(ada: &ApiClient, bob: &ApiClient, random: &mut TestRng) {
     let mut pick = |among: usize| random.next_u32() as usize % among;
     let (namespace, key) = (NAMESPACES[pick(4)], KEYS[pick(3)]);
@@ -52,7 +52,7 @@ async fn apply_random_change(ada: &ApiClient, bob: &ApiClient, random: &mut Test
     }
 }
 
-/// Reads each form twice, so that the second comes from the cache, and the next check finds it there.
+/// Reads each representation twice, so that the second read hits the cache and the next check finds it populated.
 async fn assert_view_matches_keys(ada: &ApiClient, stranger: &ApiClient) {
     let (mut items, mut properties) = (Vec::new(), String::new());
     for key in KEYS {
@@ -100,7 +100,7 @@ async fn cached_view_is_current_after_changes_and_snapshot() {
         assert_view_matches_keys(&reader, &stranger).await;
     }
 
-    // Stopped rather than killed, so that it keeps its cache.
+    // Suspend the follower instead of killing it, so that it keeps its cache.
     cluster.process(follower).signal("-STOP");
     for namespace in NAMESPACES {
         ada.put(&format!("/config{namespace}/X"), 1234).await;

@@ -1,4 +1,4 @@
-//! What namespaces see, what keys were, and what waits to be approved: the reading routes beside `/config`.
+//! Tests the read routes other than `/config`: effective views, key history and publish requests.
 
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::{HttpRequest, typed_client};
 use crate::workflow::{APPS, declare_apps, expect_request, publish, reader_client};
 
-/// `/apps`, `/apps/web` and `/apps/web/eu` without approval. The reader key publishes in all of them, the stranger key views
-/// the last one only.
+/// A cluster with `/apps`, `/apps/web` and `/apps/web/eu`, none requiring approval. The reader key can publish in all
+/// three, and the stranger key can view only the last.
 pub(crate) struct AppsTree {
     pub(crate) cluster: Cluster,
 }
@@ -49,7 +49,7 @@ impl AppsTree {
         call.body("application/json", json).await.assert_status(200);
     }
 
-    /// As the caller who may read `/apps/web/eu` and nothing else.
+    /// Builds a GET request as the stranger key, which may read only `/apps/web/eu`.
     pub(crate) fn get(&self, path: &str, accept: &str) -> HttpRequest {
         let stranger = self.cluster.api(0).with_key(&self.cluster.stranger_key);
         stranger.get(path).header("accept", accept)
@@ -209,7 +209,7 @@ async fn history_lists_newest_first_and_diffs_versions() {
     assert_eq!((misplaced.status, misplaced.field.as_deref()), (400, Some("from")));
 }
 
-/// `/apps` with approval, and four requests in it: published, rejected, pending, pending.
+/// Declares `/apps` with required approval and creates four requests: one published, one rejected and two pending.
 async fn create_requests(cluster: &Cluster) -> OperatorClient {
     declare_apps(cluster).await;
     let node_client = cluster.operator_client(0);

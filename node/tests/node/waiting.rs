@@ -1,4 +1,4 @@
-//! Reads that wait for a change or name how old the answer may be, and what of these and of watches is refused.
+//! Tests long polls, `maxAge` reads, and the parameter validation of these and of watches.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ async fn long_poll_returns_when_key_changes() {
         matches!(&response.change, LongPollChange::Found(view) if view.value.get() == "\"blue\""),
         "{response:?}"
     );
-    // What has changed already is answered at once, and a listing waits for any of its keys.
+    // An earlier change returns immediately, and a listing waits for any of its keys.
     let at_once = wait(index, long).await.expect("an answer");
     assert!(matches!(at_once.change, LongPollChange::Found(_)), "{at_once:?}");
     let listed = |query: String| cluster.api(0).get(&format!("/config/apps{query}"));
@@ -55,7 +55,7 @@ async fn long_poll_returns_when_key_changes() {
     );
 }
 
-/// Path and query, status, type of problem, field.
+/// Each case is (path and query, expected status, problem type, field).
 const INVALID_REQUESTS: &[(&str, u16, &str, &str)] = &[
     ("/watch/apps?from=x", 400, "invalid-parameter", "from"),
     ("/watch/apps?from=-1", 400, "invalid-parameter", "from"),
@@ -106,7 +106,7 @@ async fn invalid_watch_and_wait_parameters_are_rejected() {
         let call = api.get("/watch/apps").header(header, value);
         assert_eq!(call.await.status, status, "{header}");
     }
-    // What may not be read does not exist, however long one would wait for it.
+    // An unreadable path returns 404 without waiting.
     for path in ["/watch/apps", "/config/apps/colour?wait=60s&index=100000"] {
         let hidden = api.with_key(&cluster.stranger_key).get(path).await;
         assert_eq!(hidden.status, 404, "{path}: {}", hidden.text);

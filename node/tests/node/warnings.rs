@@ -1,4 +1,4 @@
-//! Warnings before approval, `workflow.warnings: deny`, and the dotenv view of keys that it cannot render.
+//! Tests warnings on publish requests, `workflow.warnings: deny`, and keys that the dotenv view cannot render.
 
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use crate::http::{ApiClient, HttpResponse};
 use crate::identity::{TokenIssuer, cluster};
 use crate::writing::DevNode;
 
-/// Ada and Bob are root admins; `/app` has a secret key, and `/app/eu` inherits from it.
+/// A cluster whose root admins are Ada and Bob. `/app` has a secret key, and `/app/eu` inherits from it.
 struct Fixture {
     cluster: Cluster,
     ada: ApiClient,
@@ -36,7 +36,7 @@ impl Fixture {
         self.ada.put("/namespaces/app", json!({"governance": governance})).await
     }
 
-    /// Asks for `values`, where null is a deletion.
+    /// Submits a change set of `values`, where null means deletion.
     async fn submit(&self, query: &str, namespace: &str, values: Value) -> HttpResponse {
         let changes = values.as_object().expect("an object").iter().map(|(key, value)| {
             if value.is_null() {
@@ -168,7 +168,7 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
     let renamed = json!({"log.level": null, "log-level": "info", "Logging:LogLevel": "a", "routes[0].id": 1});
     assert_eq!(fixture.dry_run_warnings("/app", renamed).await, [""; 0]);
 
-    // The operator shows warnings to people who may have no role at all.
+    // The operator shows warnings to users who may have no role at all.
     let opened = fixture.submit("", "/app", json!({"tax_rate": 2})).await.json();
     let id = confman_core::ids::RequestId::parse(opened["id"].as_str().expect("an ID")).expect("an ID");
     let relayed = fixture

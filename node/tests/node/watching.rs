@@ -1,4 +1,4 @@
-//! Watching: streams that are cut and go on, on this node and on others; rights that end; slow readers; limits.
+//! Tests watch streams: resuming on the same or another node, revoked access, slow readers and limits.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::metrics::wait_metric;
 use crate::streams::{Event, EventStream, WatchRequest};
 use crate::workflow::{APPS, declare_apps, publish};
 
-/// Declares `path` once more with these roles, as an object that was made again may.
+/// Redeclares `path` with `roles` under a new UID, like a recreated Kubernetes object. Returns the log index.
 async fn redeclare(cluster: &Cluster, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
     let mut body = cluster.stamper.declare(name, path, roles, None);
     body.claim.uid = uuid::Uuid::new_v4().to_string();
@@ -87,7 +87,7 @@ async fn stream_delivers_requested_changes_in_log_order() {
     let only = values.next().await.expect("an event");
     assert_eq!(only.id(), events[2].id(), "without types only values are told");
     assert_eq!(only.data.get("value"), None, "and without the values themselves");
-    // Governance too, and a namespace below only where it was asked for.
+    // Governance events are delivered too, and descendants are included with `recursive=true`.
     let index = redeclare(&cluster, "web", "/apps/web", &[]).await;
     let (mut below, _) = WatchRequest::new(
         &cluster,
@@ -125,21 +125,21 @@ async fn watch_from_listing_index_misses_no_change() {
             let key = event.data["key"].as_str().expect("a key").to_owned();
             let version = event.data["version"].as_u64().expect("a number");
             let known = versions.insert(key, version).unwrap_or(0);
-            // The listing may be newer than it says, so a change may be told once more; none is left out.
+            // The listing may be newer than its index, so a change may repeat, but none may be skipped.
             assert!(version <= known + 1, "version {version} follows {known}");
         }
     }
     writers.stop().await;
 }
 
-/// Each writes to keys of its own until told to stop.
+/// Background tasks that each write to their own keys until stopped.
 struct Writers {
     writing: Arc<AtomicBool>,
     tasks: JoinSet<()>,
 }
 
 impl Writers {
-    /// One for each entry of `nodes`, which it writes to.
+    /// Starts one writer for each entry of `nodes`, targeting that node.
     fn start(cluster: &Cluster, nodes: [u8; 4]) -> Self {
         let (writing, mut tasks) = (Arc::new(AtomicBool::new(true)), JoinSet::new());
         for (writer, node) in nodes.into_iter().enumerate() {
@@ -162,7 +162,7 @@ impl Writers {
     }
 }
 
-/// Every change of `/apps` after `index`, as the audit has it.
+/// Returns the event IDs of all direct writes to `/apps` after `index`, according to the audit trail.
 async fn audited_event_ids(cluster: &Cluster, index: u64) -> Vec<String> {
     let mut found = Vec::new();
     let mut cursor = String::new();
@@ -188,7 +188,7 @@ async fn reconnecting_stream_delivers_each_change_once_in_order() {
     let start_index = write(&cluster, 0, "first", "x").await;
     cluster.wait_all_applied(start_index).await;
     let writers = Writers::start(&cluster, [0, 1, 2, 0]);
-    // Several readers, each cut at other places: after some events, or in the middle of some bytes.
+    // Each reader disconnects at different pseudo-random points.
     let readers = (0..4_u32).map(|reader| read_with_reconnects(&cluster, start_index, reader));
     let received = futures::future::join_all(readers).await;
     writers.stop().await;
@@ -202,7 +202,7 @@ async fn reconnecting_stream_delivers_each_change_once_in_order() {
     }
 }
 
-/// Reads 400 changes on changing nodes; each connection is dropped after a pseudo-random number of them.
+/// Reads 400 changes, reconnecting to a random node after a pseudo-random number of them.
 async fn read_with_reconnects(cluster: &Cluster, start_index: u64, seed: u32) -> Vec<String> {
     let mut random = u64::from(seed) + 1;
     let mut ids: Vec<String> = Vec::new();
@@ -244,14 +244,13 @@ async fn typed_watch_fails_over_when_node_dies() {
     cluster.kill(follower);
     write(&cluster, leader, "colour", "between").await;
     received.push(changed_value(watch.next().await));
-    // A node that is told to stop ends its streams, and says so.
+    // The watch keeps working after the killed node returns.
     cluster.start_ready(follower).await;
     write(&cluster, leader, "colour", "after").await;
     received.push(changed_value(watch.next().await));
     assert_eq!(received, ["\"before\"", "\"between\"", "\"after\""]);
 }
 
-/// The value of a change.
 fn changed_value(watched: Result<WatchEvent, confman_api::client::ClientError>) -> String {
     match watched.expect("the watch goes on") {
         WatchEvent::Change(_, change) => change.value.expect("a value").get().to_owned(),
@@ -273,7 +272,7 @@ async fn unknown_position_resets_stream_and_continues() {
             ("reset", reset.id().to_owned())
         );
         reasons.push(reset.data["reason"].as_str().expect("a reason").to_owned());
-        // A listing at that index, and what follows, is everything.
+        // A listing at the reset's index plus the following events gives the complete state.
         let index: u64 = reset.id().parse().expect("an index");
         assert!(index >= last, "{index}");
         let next = write(&cluster, 0, "colour", &format!("after {index}")).await;
@@ -289,7 +288,7 @@ async fn stream_closes_when_access_is_revoked() {
     let (mut own, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let (mut below, _) = WatchRequest::new(&cluster, "/apps/web").open(&cluster).await;
     redeclare(&cluster, APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
-    // A weaker role ends no stream.
+    // Downgrading to the viewer role keeps the streams open.
     try_write(&cluster, 0, "colour", "x").await.assert_status(403);
     redeclare(&cluster, APPS, "/apps", &[]).await;
     for stream in [&mut own, &mut below] {
@@ -331,7 +330,7 @@ async fn slow_reader_misses_nothing_and_blocks_nobody() {
     let cluster = cluster(Settings::nodes(1)).await;
     let (mut slow, ready) = WatchRequest::new(&cluster, "/apps?values=true").open(&cluster).await;
     let start_index = ready.id().parse().expect("an index");
-    // Far more than the node remembers for one interest, and than fits between the two.
+    // Write far more than the node buffers per watch scope, and more than the socket buffers hold.
     let value = "v".repeat(60_000);
     for number in 0..300 {
         write(
@@ -358,7 +357,7 @@ async fn watches_are_limited_per_principal() {
     const MAX_PER_PRINCIPAL: usize = 300;
     let cluster = cluster(Settings::nodes(1).with_env("CONFMAN_MAX_WATCHES", "400")).await;
     let url = format!("http://{}/api/v1/watch/apps", cluster.http_address(0));
-    // As many connections as it takes: one carries only so many streams.
+    // Use several connections, since each carries a limited number of streams.
     let connections = MAX_PER_PRINCIPAL.div_ceil(limits::STREAMS.value);
     let clients: Vec<_> = (0..connections).map(|_| crate::http::http2_client()).collect();
     let mut open = Vec::new();
@@ -379,7 +378,7 @@ async fn watches_are_limited_per_principal() {
         (rejected.status, rejected.limit),
         (429, Some(format!("{MAX_PER_PRINCIPAL} watches")))
     );
-    // Others read and write as ever, and so does the same caller.
+    // Writes still succeed at the limit, and every open stream receives the change.
     let index = write(&cluster, 0, "colour", "blue").await;
     for stream in &mut open {
         let wanted = format!("id: {index}.0\n");

@@ -1,4 +1,4 @@
-//! Webhooks against real receivers over real sockets.
+//! Tests webhook delivery against real receivers over real sockets.
 
 mod attempts;
 mod outbox;

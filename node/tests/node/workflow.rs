@@ -1,4 +1,4 @@
-//! The main job over HTTP: submit, approve, read.
+//! Tests the core workflow over HTTP (submit, approve, read), and provides helpers for it.
 
 use confman_api::client::{Client, ClientError, OperatorClient};
 use confman_api::internal::RequestReference;
@@ -13,10 +13,10 @@ use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use crate::cluster::{Cluster, Settings};
 use crate::http::typed_client;
 
-/// Name of the object that declares `/apps`.
+/// Name of the Kubernetes object that declares `/apps`.
 pub(crate) const APPS: &str = "apps";
 
-/// Declares `/apps`: ada edits, bob and cyd publish, the reader key reads.
+/// Declares `/apps` with Ada as editor, Bob and Cyd as publishers, and the reader key as viewer.
 pub(crate) async fn declare_apps(cluster: &Cluster) {
     let roles = [
         (Role::Viewer, "key:reader"),
@@ -27,7 +27,7 @@ pub(crate) async fn declare_apps(cluster: &Cluster) {
     cluster.declare(APPS, "/apps", &roles).await;
 }
 
-/// Submits by ada and approves by bob; gives the published request and its log index.
+/// Submits a value as Ada and approves it as Bob. Returns the published request and its log index.
 pub(crate) async fn publish(
     cluster: &Cluster,
     node_client: &OperatorClient,
@@ -59,7 +59,7 @@ pub(crate) fn reader_client(cluster: &Cluster, index: u8) -> Client {
     typed_client(&[url], &cluster.reader_key, std::time::Duration::from_secs(30))
 }
 
-/// The value of a key of `/apps` on node `index`, as JSON text.
+/// Reads `key` in `/apps` from node `index`, as JSON text.
 pub(crate) async fn read_value(cluster: &Cluster, index: u8, key: &str, consistency: &str) -> Option<String> {
     let namespace = NamespacePath::parse("/apps").expect("a valid path");
     let key = ConfigKey::parse(key).expect("a valid key");
@@ -139,7 +139,7 @@ async fn list_of_large_requests_spans_several_pages() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
     let node_client = cluster.operator_client(0);
-    // More than 4 MiB in all, in the largest values that a request may carry.
+    // Over 4 MiB in total, using the largest value that a request may carry.
     let json = format!("\"{}\"", "v".repeat(128 << 10));
     let ids: Vec<_> = (0..40).map(|number| format!("request-{number:02}")).collect();
     for id in &ids {
@@ -176,7 +176,7 @@ async fn assert_visible_to_readers(cluster: &Cluster, index: u8) {
     assert_hash_chain(&audit.json()["items"]);
 }
 
-/// Every event names the hash of the one before, and its own.
+/// Asserts that each audit event has a correct hash and links to the previous event's.
 fn assert_hash_chain(items: &serde_json::Value) {
     let events: Vec<AuditEvent> = serde_json::from_value(items.clone()).expect("events parse");
     for pair in events.windows(2) {

@@ -1,4 +1,5 @@
-//! The routes that write, on one node over a real socket: drafts, requests, rollback, namespaces, schemas, secrets.
+//! Tests the write routes against a single node over a real socket: drafts, publish requests, rollback, namespaces,
+//! schemas and secrets.
 
 use confman_api::problem::ProblemType;
 use confman_node::node::Node;
@@ -7,12 +8,12 @@ use serde_json::{Value, json};
 
 use crate::http::ApiClient;
 
-/// One node in dev mode, and the key with every right.
+/// A single node in dev mode, with an API key that has every permission.
 pub(crate) struct DevNode {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) node: Node,
     pub(crate) key: String,
-    /// Called with that key.
+    /// A client that authenticates with `key`.
     pub(crate) api: ApiClient,
 }
 
@@ -26,7 +27,7 @@ impl DevNode {
         Self { dir, node, key, api }
     }
 
-    /// A namespace where the key is publisher through `/`, and changes need approval where `reviewed`.
+    /// Creates a namespace with the given governance. The API key is a publisher there by inheritance from `/`.
     pub(crate) async fn create_namespace(&self, path: &str, governance: Value) {
         let body = json!({"path": path, "settings": {"governance": governance}});
         self.api.post("/namespaces", body).await.assert_status(201);

@@ -1,4 +1,4 @@
-//! The command line.
+//! Top-level command-line arguments. Each subcommand defines its own under `command`.
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
@@ -19,16 +19,17 @@ A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (paymen
 #[command(name = "kubectl-confman", bin_name = "kubectl confman", version, about, after_help = EXIT_CODES)]
 #[command(mut_args = candidates::add_completion)]
 pub(crate) struct Args {
-    /// How Kubernetes and the nodes are reached, and how the answer is printed.
+    /// Global options: how to reach Kubernetes and the nodes, and the output format.
     #[command(flatten)]
     pub(crate) options: Options,
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
 impl Args {
-    /// What this program was called with. It ends here if that makes no sense, or only asks for help.
+    /// Parses the process arguments and records the global options for suggested commands. Exits on a usage error or
+    /// `--help`.
     pub(crate) fn parse_or_exit() -> Self {
         let matches = Self::command().get_matches();
         suggestion::record_options(&Self::command(), &matches);
@@ -44,7 +45,7 @@ mod tests {
 
     use super::*;
 
-    /// An argument with the name of an option that every command has would be taken for it: `tree payments` would look into the
+    /// clap would confuse a subcommand argument with a global option of the same ID: `tree payments` would select the
     /// Kubernetes namespace `payments`.
     #[test]
     fn subcommand_arguments_do_not_shadow_global_options() {

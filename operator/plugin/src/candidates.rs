@@ -1,4 +1,5 @@
-//! Names that the shell offers while somebody types: Kubernetes is asked for them.
+//! Shell completion candidates, looked up in Kubernetes and the kubeconfig. Used by `completion` through clap's
+//! `ArgValueCandidates`.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -16,10 +17,10 @@ use crate::request::{format_target, is_final, is_undoable, requester};
 use crate::suggestion::shell_quote;
 use crate::text::sanitize;
 
-/// Whoever presses a key does not wait for longer.
+/// Kept short because the user is waiting at the prompt.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The options of the unfinished line, such as `--context bob`.
+/// Global options on the command line being completed, such as `--context bob`.
 static TYPED_OPTIONS: OnceLock<Options> = OnceLock::new();
 
 /// Parses the global options of the line that is being completed.
@@ -39,12 +40,10 @@ pub(crate) fn add_completion(option: Arg) -> Arg {
     }
 }
 
-/// Requests that are open.
 pub(crate) fn open_requests() -> Vec<CompletionCandidate> {
     requests_matching(|request| !is_final(request))
 }
 
-/// Requests whose undo window is open.
 pub(crate) fn undoable_requests() -> Vec<CompletionCandidate> {
     requests_matching(is_undoable)
 }
@@ -69,7 +68,7 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
     })
 }
 
-/// Requests that are open, and objects whose looser governance waits.
+/// Open requests, plus objects with a governance loosening that awaits review.
 pub(crate) fn reviewable() -> Vec<CompletionCandidate> {
     let governed = query(async |connection| {
         let namespaces = connection.list::<ConfigNamespace>().await.unwrap_or_default();
@@ -81,7 +80,7 @@ pub(crate) fn reviewable() -> Vec<CompletionCandidate> {
     open_requests().into_iter().chain(governed).collect()
 }
 
-/// Those of `objects` whose looser governance waits.
+/// Returns a candidate for each of `objects` that has a pending governance loosening.
 fn pending_governance<K: Governed>(objects: &[K]) -> impl Iterator<Item = CompletionCandidate> {
     objects.iter().filter_map(|object| {
         let pending = object.governance_state().pending?;
@@ -90,7 +89,6 @@ fn pending_governance<K: Governed>(objects: &[K]) -> impl Iterator<Item = Comple
     })
 }
 
-/// Config namespaces.
 pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     let to_candidate = |object: &ConfigNamespace| {
         CompletionCandidate::new(object.name_any()).help(Some(sanitize(&object.spec.path).into()))
@@ -101,7 +99,7 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     })
 }
 
-/// Keys that somebody has asked about, and namespaces where another one may be.
+/// Keys that appear in publish requests, plus a `NAMESPACE/` prefix for each `ConfigNamespace`.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
     query(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
@@ -119,13 +117,12 @@ fn shell_safe(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
     safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Contexts of the kubeconfig.
 fn contexts() -> Vec<CompletionCandidate> {
     let contexts = kubeconfig().contexts.into_iter();
     contexts.map(|context| CompletionCandidate::new(context.name)).collect()
 }
 
-/// Kubernetes namespaces that a context is in, or that have config namespaces which the caller may see.
+/// Kubernetes namespaces that a kubeconfig context uses, or that contain a `ConfigNamespace` visible to the caller.
 fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
     let contexts = kubeconfig().contexts.into_iter();
     let from_contexts = contexts.filter_map(|named| named.context?.namespace);
@@ -134,7 +131,7 @@ fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
     all.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Clusters, each with its Kubernetes namespace.
+/// Clusters as `NAMESPACE/NAME`.
 fn clusters() -> Vec<CompletionCandidate> {
     query(async |connection| {
         let mut clusters = connection.list_all_clusters().await;
@@ -155,7 +152,7 @@ fn kubeconfig() -> Kubeconfig {
     found.unwrap_or_default()
 }
 
-/// Nothing is offered where nobody answers: the line is somebody's to finish.
+/// Runs `find` against the API server. Any error or timeout yields no candidates, so that typing is not disturbed.
 fn query<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
     let found = async {
         let connection = Connection::open(&typed_options()).ok()?;

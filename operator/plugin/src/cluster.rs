@@ -1,4 +1,4 @@
-//! Which cluster a command asks: the one that is named, the one that a config namespace refers to, or the only one.
+//! Selects the `ConfmanCluster` that a command talks to.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 
 impl Connection {
-    /// The cluster that `--confman` names, or that of `reference`; without either the only one here, or of all Kubernetes.
+    /// Returns the cluster named by `--confman`, else by `reference`. Without either, it must be the only cluster in
+    /// this Kubernetes namespace, the only one its config namespaces refer to, or the only one visible anywhere.
     pub(crate) async fn cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
         let named = self.options.confman.as_deref().map(parse_cluster_ref);
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
@@ -30,7 +31,7 @@ impl Connection {
         }
     }
 
-    /// Clusters in other Kubernetes namespaces that `namespaces` refer to, as far as the caller may see them.
+    /// Fetches the clusters in other Kubernetes namespaces that `namespaces` refer to, skipping unreadable ones.
     pub(crate) async fn external_clusters(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
         let found = self
             .external_cluster_refs(namespaces)
@@ -40,7 +41,7 @@ impl Connection {
         found.into_iter().filter_map(Result::ok).collect()
     }
 
-    /// Kubernetes namespace and name of the clusters that `namespaces` refer to outside this one.
+    /// Returns the Kubernetes namespace and name of each cluster outside this namespace that `namespaces` refer to.
     fn external_cluster_refs<'n>(&self, namespaces: &'n [ConfigNamespace]) -> BTreeSet<(&'n String, &'n String)> {
         let references = namespaces.iter().map(|object| &object.spec.cluster_ref);
         references
@@ -63,7 +64,7 @@ impl Connection {
         }
     }
 
-    /// Every cluster that the caller may see; none where they may only look into some Kubernetes namespaces.
+    /// Lists clusters in all Kubernetes namespaces. Empty if the caller may not list cluster-wide.
     pub(crate) async fn list_all_clusters(&self) -> Vec<ConfmanCluster> {
         let all = Api::<ConfmanCluster>::all(self.client.clone());
         all.list(&ListParams::default())
@@ -73,7 +74,7 @@ impl Connection {
     }
 }
 
-/// Reads `NAME` or `NAMESPACE/NAME`.
+/// Parses `NAME` or `NAMESPACE/NAME`.
 fn parse_cluster_ref(text: &str) -> ClusterRef {
     let (namespace, name) = match text.split_once('/') {
         Some((namespace, name)) => (Some(namespace.to_owned()), name),
@@ -96,7 +97,7 @@ fn exactly_one(mut found: Vec<ConfmanCluster>, namespace: &str) -> Result<Confma
     }
 }
 
-/// What to add to the command, given the clusters that can be meant.
+/// Returns advice on which `--confman` option to add, given the candidate clusters.
 fn selection_hint(clusters: &[ConfmanCluster]) -> String {
     if clusters.is_empty() {
         return "Name one that you know of with --confman NAMESPACE/NAME, or choose another Kubernetes namespace with -n".to_owned();

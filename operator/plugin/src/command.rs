@@ -1,4 +1,5 @@
-//! What the plugin can do: one command, one file.
+//! The subcommands, one module each, and their dispatch. Commands normally go through Kubernetes; `direct` runs some of
+//! them against the nodes' HTTP API alone.
 
 mod audit;
 mod compare;
@@ -37,7 +38,7 @@ use crate::nodes::NodeConnection;
 use crate::outcome::Decision;
 use crate::output::Format;
 
-/// The commands.
+/// The subcommands of `kubectl confman`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Show cluster health, namespaces and open requests.
@@ -98,7 +99,7 @@ pub(crate) enum Command {
     Doctor,
 }
 
-/// Does what was asked.
+/// Runs `command` in direct mode if that applies, otherwise through Kubernetes.
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
     let connection = || Connection::open(&options);
     if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
@@ -116,7 +117,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
         Command::Promote(args) => Box::pin(promote::run(&connection()?, &args)).await,
         Command::Resubmit(args) => resubmit::run(&connection()?, &args).await,
-        // Works without any Kubernetes, too.
+        // These commands can also work without Kubernetes.
         Command::Render(args) => Box::pin(render::run(&options, &args)).await,
         Command::Import(args) => Box::pin(import::run(&options, &args)).await,
         Command::Export(args) => Box::pin(export::run(&options, &args)).await,
@@ -140,10 +141,10 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
     }
 }
 
-/// Does what was asked on the nodes alone; none if it goes through Kubernetes.
+/// Runs `command` against the nodes alone. Returns `None` if it should go through Kubernetes instead.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "the other commands need Kubernetes, or choose for themselves"
+    reason = "the other commands need Kubernetes, or select the mode themselves"
 )]
 async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), Failure>> {
     let require_direct = async |target| direct::should_use(options, target).await.then_some(());

@@ -1,5 +1,5 @@
-//! Completion of `kubectl confman …`: kubectl calls this program by the name `kubectl_complete-confman` and reads one
-//! candidate a line, in the form of cobra (<https://github.com/spf13/cobra>, `ShellCompDirective`).
+//! Shell completion. kubectl runs this binary under the name `kubectl_complete-confman` and reads one candidate per
+//! line, in cobra's format (<https://github.com/spf13/cobra>, `ShellCompDirective`).
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -12,19 +12,19 @@ use crate::failure::{Failure, FailureKind};
 use crate::output;
 
 const COMPLETION_BINARY: &str = "kubectl_complete-confman";
-/// The shell must not offer files where nothing is offered here.
+/// Cobra directive: do not fall back to file completion.
 const DIRECTIVE_NO_FILES: &str = ":4";
-/// Nor put a space behind a word that goes on.
+/// Cobra directive: no file completion, and no space after the candidate, which is only a prefix.
 const DIRECTIVE_NO_SPACE: &str = ":6";
 
-/// The words that are to be completed, the last of them perhaps empty; none if this is an ordinary call.
+/// Returns the words to complete (the last may be empty), or `None` if the binary was not invoked for completion.
 pub(crate) fn words_to_complete(words: impl IntoIterator<Item = OsString>) -> Option<Vec<OsString>> {
     let words: Vec<_> = words.into_iter().collect();
     let program = Path::new(words.first()?).file_stem()?;
     (program == COMPLETION_BINARY).then_some(words)
 }
 
-/// Prints what the last word may become.
+/// Prints the candidates for the last word.
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
     candidates::read_options(Args::command());
     output::write(&render_candidates(words)?)
@@ -33,7 +33,8 @@ pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
 fn render_candidates(words: Vec<OsString>) -> Result<String, Failure> {
     let last = words.len().saturating_sub(1);
     let current_dir = std::env::current_dir().ok();
-    // Like kubectl: among twenty options the only name would not be completed.
+    // Like kubectl, offer options only after a `-`. Otherwise twenty options would keep a sole name from being
+    // completed.
     let wants_options = words.last().is_some_and(|word| word.to_string_lossy().starts_with('-'));
     let candidates = clap_complete::engine::complete(&mut Args::command(), words, last, current_dir.as_deref())
         .map_err(|error| FailureKind::Runtime.with_message(format!("cannot complete: {error}")))?;

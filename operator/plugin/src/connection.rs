@@ -1,4 +1,5 @@
-//! The Kubernetes that a command works with: found as kubectl finds it, spoken to in the caller's own name.
+//! Global options and the connection to the Kubernetes API server. The server is found as kubectl finds it, and all
+//! requests use the caller's own credentials.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -92,7 +93,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// Whether an option is given that only makes sense with Kubernetes.
+    /// Returns whether an option is set that only makes sense with Kubernetes.
     pub(crate) fn has_kubernetes_option(&self) -> bool {
         let names = [&self.namespace, &self.context, &self.impersonate, &self.confman];
         self.kubeconfig.is_some() || names.iter().any(|name| name.is_some())
@@ -110,7 +111,7 @@ impl Object for confman_crds::ConfigSet {}
 impl Object for ConfmanCluster {}
 impl Object for PublishRequest {}
 
-/// A Kubernetes namespace, and who works in it.
+/// A Kubernetes client for the caller, with the selected namespace and the global options.
 #[derive(Clone)]
 pub(crate) struct Connection {
     pub(crate) client: Client,
@@ -151,17 +152,17 @@ impl Connection {
         })
     }
 
-    /// Prints `data`, or for people what `text` makes of it.
+    /// Prints `data` as JSON or YAML, or else the result of `text`, according to `--output`.
     pub(crate) fn print(&self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         self.options.output.print(data, text)
     }
 
-    /// Our objects in the Kubernetes namespace.
+    /// Returns the API for kind `K` in the selected Kubernetes namespace.
     pub(crate) fn api<K: Object>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// Every object of a kind.
+    /// Lists all objects of kind `K` in the selected Kubernetes namespace.
     pub(crate) async fn list<K: Object>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
@@ -170,7 +171,7 @@ impl Connection {
             .map_err(|error| kube_failure(&what, &error))
     }
 
-    /// Which Kubernetes namespace to look in instead, as far as the caller may see that.
+    /// Returns advice on which other Kubernetes namespaces to try, as far as the caller can see them.
     pub(crate) async fn other_namespaces_hint(&self) -> String {
         let names = self.namespaces_in_use().await;
         if names.is_empty() {
@@ -180,7 +181,8 @@ impl Connection {
         format!("There are some elsewhere: {}", names.join(", "))
     }
 
-    /// Kubernetes namespaces that have config namespaces, as far as the caller may see that.
+    /// Returns the Kubernetes namespaces that contain a `ConfigNamespace`. Empty if the caller may not list
+    /// cluster-wide.
     pub(crate) async fn namespaces_in_use(&self) -> BTreeSet<String> {
         let all = Api::<ConfigNamespace>::all(self.client.clone());
         let found = all.list_metadata(&ListParams::default()).await;
@@ -188,7 +190,6 @@ impl Connection {
         objects.iter().filter_map(kube::ResourceExt::namespace).collect()
     }
 
-    /// One publish request.
     pub(crate) async fn get_request(&self, name: &str) -> Result<PublishRequest, Failure> {
         if name.contains('/') {
             return Err(FailureKind::Usage.with_message(format!(
@@ -207,12 +208,11 @@ impl Connection {
         })
     }
 
-    /// One config namespace, by the name of its object.
     pub(crate) async fn get_config_namespace(&self, name: &str) -> Result<ConfigNamespace, Failure> {
         self.get(name).await
     }
 
-    /// One config namespace or cluster.
+    /// Fetches a `ConfigNamespace` or `ConfmanCluster` by name.
     pub(crate) async fn get<K: Object>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
         let found = self.api::<K>().get_opt(name).await;

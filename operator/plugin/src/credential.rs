@@ -13,16 +13,16 @@ use tower::{BoxError, Layer as _, ServiceExt as _};
 
 use crate::connection::{Connection, Options};
 
-/// The API key or token that was given. It takes precedence over the Kubernetes login.
+/// Returns the credential from `--api-key` or `--token`. It takes precedence over the Kubernetes login.
 pub(crate) fn explicit(options: &Options) -> Option<Credential> {
     let key = options.api_key.clone().map(Credential::ApiKey);
     key.or_else(|| options.token.clone().map(Credential::Token))
 }
 
-/// What the cluster accepts besides the Kubernetes login: the kubeconfig's own token, or no credential at all.
+/// Returns another credential that the cluster accepts: the kubeconfig's own token, or anonymous access.
 pub(crate) async fn fallback(connection: &Connection, cluster: &ConfmanCluster) -> Option<Credential> {
     let identity = cluster.spec.identity.as_ref()?;
-    // Acting as somebody else, one does not show one's own token.
+    // Never send the caller's own token while impersonating another user.
     if !identity.issuers.is_empty()
         && connection.config.auth_info.impersonate.is_none()
         && let Some(token) = kubeconfig_token(&connection.config).await
@@ -33,7 +33,7 @@ pub(crate) async fn fallback(connection: &Connection, cluster: &ConfmanCluster) 
     identity.anonymous_reads.then_some(Credential::Anonymous)
 }
 
-/// The token that kube would send: from the kubeconfig, a file, or the program that it names.
+/// Returns the bearer token that kube would send: from the kubeconfig, a token file or an exec plugin.
 async fn kubeconfig_token(config: &Config) -> Option<String> {
     let layer = config.auth_layer().ok()??;
     let echo_header = tower::service_fn(|request: Request<Body>| {
@@ -58,8 +58,8 @@ enum Audiences {
     Many(Vec<String>),
 }
 
-/// A token for the API server opens the whole Kubernetes to whoever gets it. So it is sent to nodes only if the cluster names
-/// its issuer and audience: then it is meant for them, too.
+/// Returns whether the cluster's spec lists the token's issuer and audience. An API server token gives its holder the
+/// user's full Kubernetes access, so it is sent to the nodes only if it is meant for them too.
 fn accepts_token(cluster: &ConfmanCluster, token: &str) -> bool {
     let claims = token
         .split('.')

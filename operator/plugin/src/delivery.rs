@@ -11,7 +11,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::outcome::{self, WaitStep, was_already_live};
 use crate::request::is_duplicate;
 
-/// Refuses a request whose delivery nobody would report.
+/// Fails if the request's namespace has no rollout or watch, because then nothing would report a delivery.
 pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
     let name = &request.spec.namespace_ref.name;
     let spec = connection.get_config_namespace(name).await?.spec;
@@ -24,15 +24,14 @@ pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequ
     )))
 }
 
-/// Its `Delivered` condition.
 pub(crate) fn delivered_condition(status: &PublishRequestStatus) -> Option<&Condition> {
     status.conditions.iter().find(|condition| condition.type_ == DELIVERED)
 }
 
-/// Whether the workloads run the request, and otherwise how far it is.
+/// Breaks once the workloads run the request or delivery has failed; otherwise continues with a progress message.
 pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
     let (published, status) = match (outcome::final_outcome(object), &object.status) {
-        // Values that were live already, as in a retry, may still be rolling out.
+        // Values that were already live, as in a retry, may still be rolling out.
         (Some(Ok(published)), Some(status))
             if delivered_condition(status).is_some() || !(was_already_live(status) || is_duplicate(object)) =>
         {
@@ -41,7 +40,7 @@ pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
         (Some(ended), _) => return ControlFlow::Break(ended),
         (None, _) => return ControlFlow::Continue(outcome::progress_message(object)),
     };
-    // The operator writes it together with the state, so none will follow.
+    // The operator writes the condition together with the state, so a missing one will not appear later.
     let Some(delivered) = delivered_condition(status) else {
         let why = format!("{published}\nNo rollout reports its delivery; see the conditions of its ConfigNamespace");
         return ControlFlow::Break(Err(FailureKind::Rejected.with_message(why)));
@@ -66,7 +65,7 @@ pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
     }
 }
 
-/// `canary: web 1/2 RollingOut`.
+/// Formats one workload's progress, such as `canary: web 1/2 RollingOut`.
 fn format_workload(delivery: &Delivery) -> String {
     let Delivery {
         stage,

@@ -1,5 +1,5 @@
-//! What a request changes, as whoever decides about it reads it. A status has room for the beginning of a long one only; the whole is
-//! worked out here, from the request itself and the value that it was made against.
+//! Renders a request's diff for reviewers. The status holds only the start of a long diff, so the full diff is computed
+//! here from the request and its base value, or fetched from the nodes.
 
 use std::fmt::Write as _;
 
@@ -25,19 +25,19 @@ use crate::table::WAITING;
 use crate::text::sanitize;
 use crate::warnings;
 
-/// A change as text.
+/// The diff of a publish request, as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RequestDiff {
     /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
     pub(crate) text: String,
     /// A line for each key whose old or new value is inherited.
     pub(crate) effective: Vec<String>,
-    /// Why there is more than that.
+    /// If the diff is incomplete, the reason why the rest is unavailable.
     pub(crate) truncation_reason: Option<String>,
 }
 
 impl RequestDiff {
-    /// All of it, if it can be had.
+    /// Returns the full diff if it can be obtained, otherwise the truncated one from the status.
     pub(crate) async fn load(connection: &Connection, object: &PublishRequest) -> Self {
         let shown = Self::from_status(object);
         if is_final(object) || !(changes::is_truncated(&shown.text) || inheritance::is_truncated(&shown.effective)) {
@@ -52,7 +52,7 @@ impl RequestDiff {
         }
     }
 
-    /// As the status says it; before it says anything, what is asked for.
+    /// Returns the diff in the status. Until the status has one, shows the requested values as additions.
     pub(crate) fn from_status(object: &PublishRequest) -> Self {
         let diff = object.status.as_ref().and_then(|status| status.diff.clone());
         let requested = || {
@@ -74,7 +74,7 @@ impl RequestDiff {
         }
     }
 
-    /// The change that takes this one back.
+    /// Returns the diff that undoing this change would apply.
     pub(crate) fn inverse(self) -> Self {
         Self {
             text: undo_text(&self.text),
@@ -83,7 +83,7 @@ impl RequestDiff {
         }
     }
 
-    /// In colours: what goes is red, what comes is green.
+    /// Renders the diff with removals in red and additions in green.
     pub(crate) fn render(&self) -> String {
         let missing = self.truncation_reason.as_ref();
         let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", sanitize(why)));
@@ -91,12 +91,11 @@ impl RequestDiff {
     }
 }
 
-/// What undoing the change in `text` does.
+/// Returns the inverse of the diff `text`, under an undo heading.
 pub(crate) fn undo_text(text: &str) -> String {
     format!("The undo makes this change:\n{}", changes::inverse(text))
 }
 
-/// `status.effective`.
 pub(crate) fn status_effective_lines(object: &PublishRequest) -> &[String] {
     object.status.as_ref().map_or(&[], |status| &status.effective)
 }
@@ -123,7 +122,7 @@ async fn full_diff(connection: &Connection, object: &PublishRequest) -> Result<R
     })
 }
 
-/// The request as the nodes have it.
+/// Fetches the nodes' view of the request.
 async fn fetch_request(
     connection: &Connection,
     object: &PublishRequest,
@@ -136,7 +135,7 @@ async fn fetch_request(
     found.map_err(|error| nodes.to_failure("read the request", &error))
 }
 
-/// The diff of a change set or against an inherited value, which only the nodes can make.
+/// Fetches the diff of a change set, or of a change to an inherited value. Only the nodes can compute these.
 async fn full_diff_from_nodes(
     connection: &Connection,
     object: &PublishRequest,
@@ -164,7 +163,7 @@ async fn full_diff_from_nodes(
     }
 }
 
-/// An earlier version of a key, which the nodes have.
+/// Fetches an earlier version of a key from the nodes.
 async fn fetch_version(
     connection: &Connection,
     namespace: &ConfigNamespace,
@@ -184,15 +183,15 @@ async fn fetch_version(
     parse_value(found.value.get(), found.value_type)
 }
 
-/// The namespaces below that inherit a change; empty if there are none.
+/// Lists the descendant namespaces that inherit a change; empty if there are none.
 pub(crate) fn impact_text(impact: &ImpactView) -> String {
     let mut names: Vec<_> = impact.namespaces.iter().map(ToString::to_string).collect();
     names.extend((impact.hidden > 0).then(|| format!("{} that you may not see", impact.hidden)));
     names.join(", ")
 }
 
-/// The line that names the namespaces that inherit an open request. Empty if there are none or the nodes cannot be asked: a review
-/// needs only Kubernetes.
+/// Returns the "Also changes" line for an open request. Empty if no namespace inherits the change or the nodes are
+/// unavailable, because a review must work with Kubernetes alone.
 pub(crate) async fn impact_line(
     connection: &Connection,
     object: &PublishRequest,
@@ -209,7 +208,7 @@ pub(crate) async fn impact_line(
     format_fields([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
 }
 
-/// Everything that a reviewer should read, the change last.
+/// Renders a request for a reviewer, with the diff last.
 pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &RequestDiff, now: Timestamp) -> String {
     let spec = &object.spec;
     let status = object.status.clone().unwrap_or_default();
@@ -245,11 +244,11 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Request
         ("Approvals", format_approvals(&status) + &approvers_clause(&status)),
         ("Digest", status.digest.clone().unwrap_or_default()),
     ]);
-    // After the diff, which may be long: here they are next to the question.
+    // Warnings follow the diff, which may be long, so that they appear next to the prompt.
     text + "\n" + &difference.render() + &warnings::render(&warnings::from_object(object))
 }
 
-/// One block for each place that changed, with what was there and what is.
+/// Formats a structured diff as one block per changed JSON pointer, with the old and new value.
 pub(crate) fn format_unified(diff: &DiffView) -> String {
     let mut text = String::new();
     for entry in &diff.entries {

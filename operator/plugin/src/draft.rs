@@ -1,4 +1,5 @@
-//! A value that no object of Kubernetes may hold, or has room for: it is written to the nodes, and the request names its digest.
+//! `submit --draft`, for values too secret or too large for a Kubernetes object. The value is uploaded to the nodes,
+//! and the request contains only its digest.
 
 use confman_api::client::{NewValue, Precondition};
 use confman_api::digest::Digest;
@@ -49,7 +50,7 @@ pub(crate) async fn write(
     Ok(written.digest)
 }
 
-/// Whoever has written to a draft has a hand in what it becomes, also where all of it is replaced.
+/// Warns if others have written to the existing draft. They remain contributors even if it is fully replaced.
 async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let failed = |error| nodes.to_failure(&format!("read the draft of {}", location.path()), &error);
     let Some(draft) = nodes

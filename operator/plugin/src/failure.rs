@@ -1,4 +1,4 @@
-//! How a command ends when it does not do what was asked: what happened, what to do, and the exit code for scripts.
+//! The plugin's error type: a message that says what went wrong and what to do, and a kind that sets the exit code.
 
 use std::process::ExitCode;
 
@@ -7,28 +7,28 @@ use confman_api::causes::with_causes;
 
 use crate::text::sanitize;
 
-/// What kind of end it is: a script tells them apart by the exit code.
+/// The category of a failure. Each has its own exit code, for scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailureKind {
-    /// Whoever read the output has gone: nothing is wrong, and nobody is there to be told.
+    /// The reader of standard output has gone. Exits silently with success.
     BrokenPipe,
-    /// Something does not work; the same command may succeed later.
+    /// An operational error; the same command may succeed later.
     Runtime,
-    /// The command line makes no sense.
+    /// The command line or its input is invalid.
     Usage,
-    /// The rules, or the rights of the caller, say no.
+    /// The governance rules or the caller's permissions forbid the action.
     Rejected,
-    /// There is no such thing, or the caller may not see it.
+    /// The object does not exist, or the caller may not see it.
     NotFound,
-    /// It has not happened in the time that was given.
+    /// The awaited result did not arrive in time.
     Timeout,
-    /// Something is not what it says it is: show this to whoever looks after the cluster.
+    /// A digest or hash does not match its content. The cluster's administrators should be told.
     Integrity,
     /// There are differences, and `--exit-code` was given.
     DiffFound,
 }
 
-/// Why a command did not do what was asked.
+/// The error of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) kind: FailureKind,
@@ -36,7 +36,7 @@ pub(crate) struct Failure {
 }
 
 impl FailureKind {
-    /// The table in `docs/reference/kubectl-confman.md`.
+    /// Must match the table in `docs/reference/kubectl-confman.md`.
     const fn exit_code(self) -> u8 {
         match self {
             Self::BrokenPipe => 0,
@@ -50,7 +50,6 @@ impl FailureKind {
         }
     }
 
-    /// A failure of this kind.
     pub(crate) fn with_message(self, message: impl Into<String>) -> Failure {
         Failure {
             kind: self,
@@ -59,7 +58,7 @@ impl FailureKind {
     }
 }
 
-/// Says on standard error what went wrong; the exit code says of which kind it was.
+/// Prints a failure to standard error and returns the process exit code.
 pub(crate) fn report(result: Result<(), Failure>) -> ExitCode {
     let Err(Failure { kind, message }) = result else {
         return ExitCode::SUCCESS;
@@ -76,7 +75,7 @@ pub(crate) fn report(result: Result<(), Failure>) -> ExitCode {
     ExitCode::from(kind.exit_code())
 }
 
-/// What the API server answered while it was asked to do `what`.
+/// Converts an API server error to a failure with advice. `action` completes the phrase "cannot …".
 pub(crate) fn kube_failure(action: &str, error: &kube::Error) -> Failure {
     let kube::Error::Api(status) = error else {
         return FailureKind::Runtime.with_message(format!(

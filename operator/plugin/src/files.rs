@@ -19,10 +19,10 @@ use crate::output::print_notice;
 use crate::text::sanitize;
 
 const READING_HEADING: &str = "Reading files";
-/// Directories are not followed deeper than this, which also ends a loop of links.
+/// Limits recursion, which also stops symlink loops.
 const MAX_DIRECTORY_DEPTH: usize = 16;
 
-/// What is read, and how.
+/// The sources to read, and the options for parsing them.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Files {
     /// A file whose top-level members become keys, - for standard input, or a directory whose files do. May be given again.
@@ -69,7 +69,7 @@ pub(crate) struct Files {
     credentials: Option<Credentials>,
 }
 
-/// Parses one of the names of an enum, which the help lists.
+/// Returns a clap parser for the variant names of enum `T`, which `--help` then lists.
 pub(crate) fn enum_parser<T>() -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err = strum::ParseError> + VariantNames + Clone + Send + Sync + 'static,
@@ -85,12 +85,11 @@ struct File {
 }
 
 impl Files {
-    /// Whether a source is named.
     pub(crate) fn has_source(&self) -> bool {
         !self.from_file.is_empty() || self.from_configmap.is_some()
     }
 
-    /// Reads everything and prints the messages. Kubernetes is only asked for a `ConfigMap`.
+    /// Reads and parses all sources, and prints the importer's messages. Contacts Kubernetes only for a `ConfigMap`.
     pub(crate) async fn import(&self, options: &Options) -> Result<ImportResult, Failure> {
         let mut files = Vec::new();
         for path in &self.from_file {
@@ -138,7 +137,7 @@ impl Files {
         }
     }
 
-    /// Adds the files of `directory`, which is at `parents` below the one that was named.
+    /// Adds the files of `directory` to `files`. `parents` is its path relative to the `--from-file` directory.
     fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<File>) -> Result<(), Failure> {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
@@ -191,13 +190,13 @@ fn read_error(path: &Path, why: &dyn std::fmt::Display) -> Failure {
 }
 
 fn load_file(path: &Path, key: Option<String>) -> Result<File, Failure> {
-    // One byte more than the limit is enough to be refused.
+    // One byte over the limit is enough for the importer to reject the file.
     let bytes = read(path, limits::FILE_BYTES as u64 + 1)?;
     let name = path.display().to_string();
     Ok(File { name, bytes, key })
 }
 
-/// The first `most` bytes of a file; `-` is standard input.
+/// Reads at most `max_bytes` of a file; `-` is standard input.
 pub(crate) fn read(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = if file == Path::new("-") {
@@ -231,7 +230,7 @@ async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<File
     Ok(files.collect())
 }
 
-/// `warning: FILE:LINE: KEY: text`, and below it each flag that settles it.
+/// Formats a message as `warning: FILE:LINE: KEY: text`, followed by the flags that would resolve it.
 fn format_message(message: &Message) -> String {
     let file = if message.file == "-" { "(stdin)" } else { &message.file };
     let location = message

@@ -1,4 +1,5 @@
-//! Looser governance of a config namespace or a cluster: it waits until other admins agree, in the status of its object.
+//! Lists and describes pending governance loosenings. A loosening of a `ConfigNamespace` or `ConfmanCluster` waits in
+//! the object's status until other admins approve it. Used by `review`, `approve`, `reject` and `ui`.
 
 use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
@@ -23,23 +24,23 @@ use crate::table::{Table, WAITING};
 use crate::text::{excerpt, sanitize};
 use crate::user::KubernetesUser;
 
-/// A kind with governance: what loosens it waits in the status of the object.
+/// A Kubernetes kind that declares governance: `ConfigNamespace` or `ConfmanCluster`.
 pub(crate) trait Governed: Object + Serialize {
-    /// What a command calls the kind.
+    /// The kind's prefix on the command line, such as `namespace`.
     const PREFIX: &'static str;
 
-    /// How its governance stands.
     fn governance_state(&self) -> GovernanceState<'_>;
 
-    /// The cluster that decides.
+    /// The cluster that enforces this object's governance.
     fn cluster(&self) -> ClusterRef;
 
-    /// The object as a command names it, such as `namespace/payments`.
+    /// The object's name on the command line, such as `namespace/payments`.
     fn qualified_name(&self) -> String {
         format!("{}/{}", Self::PREFIX, self.name_any())
     }
 
-    /// Whether the nodes go by what the object says, in the name of whoever wrote that.
+    /// Returns whether the nodes have applied the current spec: the status reports the digest of the object's own
+    /// stamp.
     fn is_applied(&self) -> bool {
         let stamp = self.annotations().get(GOVERNANCE_STAMP);
         let stamp = stamp.and_then(|text| serde_json::from_str::<Signed<GovernanceStatement>>(text).ok());
@@ -47,25 +48,23 @@ pub(crate) trait Governed: Object + Serialize {
     }
 }
 
-/// How the governance of an object stands, as its status says it.
+/// The governance fields that the statuses of both governed kinds share.
 #[derive(Default)]
 pub(crate) struct GovernanceState<'a> {
-    /// Path that it governs.
+    /// The config namespace that the object governs.
     pub(crate) path: &'a str,
-    /// What others have to agree to.
+    /// The loosening that awaits approval.
     pub(crate) pending: Option<&'a PendingGovernance>,
-    /// What they have said.
     pub(crate) reviews: &'a [Review],
-    /// What of that does not count.
+    /// Reviews that the cluster rejected.
     pub(crate) rejected: &'a [RefusedReview],
-    /// How the object does.
     pub(crate) conditions: &'a [Condition],
-    /// Digest of the stamp in force.
+    /// Digest of the governance stamp that the nodes have applied.
     stamp: Option<&'a str>,
 }
 
 impl<'a> GovernanceState<'a> {
-    /// Why the pending change does not apply although it is approved.
+    /// Returns the freeze message if a freeze keeps an approved change from being applied.
     pub(crate) fn hold_reason(&self) -> Option<&'a str> {
         let mut conditions = self.conditions.iter();
         let held = conditions.find(|it| it.type_ == "GovernancePending" && it.reason == FROZEN)?;
@@ -73,7 +72,7 @@ impl<'a> GovernanceState<'a> {
     }
 }
 
-/// How the governance of `path` stands by a status: those of both kinds have the same fields for it.
+/// Builds a `GovernanceState` for `path` from either kind's status. Both have the same fields, but no common type.
 macro_rules! standing {
     ($status:expr, $path:expr) => {
         $status
@@ -116,7 +115,7 @@ impl Governed for ConfmanCluster {
     }
 }
 
-/// A governed object that a command names.
+/// A governed object, as named on the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum GovernedRef {
     /// A `ConfigNamespace`.
@@ -126,8 +125,8 @@ pub(crate) enum GovernedRef {
 }
 
 impl GovernedRef {
-    /// Reads `namespace/payments` or `cluster/demo`, also with the names that kubectl has for these kinds; none for a publish
-    /// request, which has no slash in its name.
+    /// Parses `namespace/payments` or `cluster/demo`, also with kubectl's names for these kinds. Returns `None` for a
+    /// name without a slash, which is a publish request.
     pub(crate) fn parse(text: &str) -> Result<Option<Self>, Failure> {
         let Some((kind, name)) = text.split_once('/') else {
             return Ok(None);
@@ -143,21 +142,22 @@ impl GovernedRef {
     }
 }
 
-/// Looser governance in a list.
+/// A pending loosening, as `review` lists it.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PendingLoosening {
-    /// As a command names it.
+    /// The object's qualified name, such as `namespace/payments`.
     object: String,
     path: String,
-    /// Why it does not apply although it is approved.
+    /// The freeze message, if a freeze delays the approved change.
     #[serde(skip_serializing_if = "Option::is_none")]
     held: Option<String>,
     #[serde(flatten)]
     pending: PendingGovernance,
 }
 
-/// What others have to agree to at `objects`; without `all` only what `person` may have a say in. The cluster has the last word.
+/// Returns the pending loosenings of `objects`; without `all`, only those that `user` may still review. The filter is
+/// only a hint: the cluster decides.
 pub(crate) fn pending_loosenings<K: Governed>(
     objects: &[K],
     user: &KubernetesUser,
@@ -179,7 +179,7 @@ pub(crate) fn pending_loosenings<K: Governed>(
     objects.iter().filter_map(to_item).collect()
 }
 
-/// As a list, with how to go on; empty if nothing waits.
+/// Renders the loosenings as a table with a hint on how to review them; empty if there are none.
 pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
     let Some(first) = loosenings.first() else {
         return String::new();
@@ -206,29 +206,30 @@ pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
     )
 }
 
-/// What others agree to.
+/// A pending governance change, prepared for display to a reviewer.
 #[derive(Debug, Default)]
 pub(crate) struct GovernanceDiff {
-    /// Everything that gets looser, a line each; as far as the status names it where the nodes were not asked.
+    /// One line per loosened setting. Taken from the status, and possibly truncated, if the nodes could not be read.
     loosens: String,
-    /// All that changes, also what does not loosen anything.
+    /// Diff of all changed settings, including those that loosen nothing.
     difference: String,
-    /// The effective values that it changes, a line each.
+    /// One line per effective value that changes.
     effective: Vec<String>,
     /// Why a new namespace needs approval.
     reason: String,
-    /// The count, if one approval is not enough.
+    /// The approval count, if more than one is needed.
     approvals: String,
-    /// The freeze that it waits for.
+    /// Message of the freeze that delays the change; empty if there is none.
     hold_reason: String,
-    /// Why the nodes do not show it.
+    /// The error, if the change could not be fetched from the nodes.
     fetch_error: Option<String>,
-    /// Whether something that gets looser is not shown.
+    /// Whether some loosened settings may be missing from `loosens`.
     pub(crate) is_truncated: bool,
 }
 
 impl GovernanceDiff {
-    /// Asks the nodes, which know all of it. A status that speaks of something else than they do raises an alarm.
+    /// Fetches the full change from the nodes, falling back to the status. A digest mismatch between the two is an
+    /// integrity failure.
     pub(crate) async fn load<K: Governed>(
         connection: &Connection,
         object: &K,
@@ -239,7 +240,7 @@ impl GovernanceDiff {
             Err(failure) => Ok(Self {
                 loosens: pending.loosens.clone(),
                 fetch_error: failure.message.lines().next().map(str::to_owned),
-                // They know every request that waits: what the status says is of something else.
+                // The nodes know every pending request, so "not found" means that the status describes something else.
                 is_truncated: is_truncated(pending) || failure.kind == FailureKind::NotFound,
                 ..Self::default()
             }),
@@ -279,7 +280,7 @@ impl GovernanceDiff {
         })
     }
 
-    /// Everything that a reviewer should read.
+    /// Renders the change for a reviewer.
     pub(crate) fn describe(&self, address: &str, path: &str, pending: &PendingGovernance) -> String {
         let text = format_fields([
             ("Governance", address.to_owned()),
@@ -304,14 +305,14 @@ impl GovernanceDiff {
     }
 }
 
-/// Why nobody can decide.
+/// The error for an object that has no pending governance change.
 pub(crate) fn nothing_pending_error(address: &str) -> Failure {
     FailureKind::NotFound.with_message(format!(
         "{address} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
     ))
 }
 
-/// The publish request that decides about it.
+/// Fetches the publish request behind a pending governance change from the nodes.
 async fn fetch_request<K: Governed>(
     connection: &Connection,
     object: &K,

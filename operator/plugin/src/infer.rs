@@ -1,11 +1,11 @@
-//! What kind of value the bytes of `submit KEY VALUE` or `--file` are.
+//! Infers the value type (JSON, text, binary or secret reference) of the input to `submit KEY VALUE` or `--file`.
 
 use confman_api::value::{ConfigValue, ValueError};
 use confman_formats::{Format, JsonError, Message, Severity, check_syntax, decode, guess_charset, json_value};
 
 use crate::failure::{Failure, FailureKind};
 
-/// What a value is, where it is said outright.
+/// Flags that set the value type explicitly.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 #[group(id = "said", multiple = false)]
 pub(crate) struct ValueTypeFlags {
@@ -20,16 +20,16 @@ pub(crate) struct ValueTypeFlags {
     secret_ref: bool,
 }
 
-/// A value on its way from bytes, and the warnings about it.
+/// Converts input bytes to a value, and collects warnings along the way.
 pub(crate) struct Inference<'a> {
     pub(crate) flags: ValueTypeFlags,
-    /// The file that the bytes are from.
+    /// Name of the input file, if there is one.
     pub(crate) file: Option<&'a str>,
     pub(crate) warnings: Vec<String>,
 }
 
 impl Inference<'_> {
-    /// JSON if `bytes` are JSON, otherwise text or binary.
+    /// Returns a JSON value if `bytes` are JSON, otherwise text or binary.
     pub(crate) fn infer(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
         let ValueTypeFlags { text, json, secret_ref } = self.flags;
         let is_explicit = text || json || secret_ref;
@@ -72,7 +72,7 @@ impl Inference<'_> {
             return or_usage_error(ConfigValue::from_text(text));
         }
         if self.flags.secret_ref {
-            // Files end with a new line, and no address does.
+            // Files usually end with a newline, which is never part of a reference.
             return or_usage_error(ConfigValue::from_reference(text.trim_end()));
         }
         let format = self.file.and_then(Format::from_file_name);
@@ -111,7 +111,7 @@ impl Inference<'_> {
             })
         })?;
         let (written, stored) = (text.trim(), value.to_json_text());
-        // 1.10 is more likely the name of a version.
+        // A number such as 1.10 is more likely a version string.
         if !self.flags.json && written.parse::<f64>().is_ok() && written != stored {
             return Err(FailureKind::Usage.with_message(format!(
                 "{written} could be a text or the number {stored}: say --text or --json"
@@ -143,7 +143,8 @@ fn or_usage_error(value: Result<ConfigValue, ValueError>) -> Result<ConfigValue,
     value.map_err(|error| FailureKind::Usage.with_message(error.to_string()))
 }
 
-/// Whether a text with a mistake in it would be published where a service expects an object or a list.
+/// Returns whether `text` resembles a JSON object or array. Malformed JSON must not be published as text to a service
+/// that expects structure.
 fn looks_like_json(text: &str) -> bool {
     let mut text = text.trim();
     while let Some((_, rest)) = (text.strip_prefix("//").and_then(|comment| comment.split_once('\n')))
@@ -166,7 +167,7 @@ fn looks_like_json(text: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// The type and JSON of the value, or the error, and then the warnings.
+    /// Returns the value's type and JSON (or the error), followed by the warnings.
     fn inferred(file: &str, bytes: impl AsRef<[u8]>, flag: &str) -> String {
         let flags = ValueTypeFlags {
             text: flag == "--text",

@@ -13,14 +13,14 @@ use crate::proxy::{self, Proxies};
 
 type ConfigResult = Result<Config, Box<dyn Error + Send + Sync>>;
 
-/// The configuration of `context` in `file`, each defaulting as in kubectl.
+/// Loads the configuration of `context` in `file`. Both default as in kubectl.
 pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> ConfigResult {
     let kubeconfig = file.map_or_else(Kubeconfig::read, Kubeconfig::read_from);
     let current = kubeconfig
         .as_ref()
         .ok()
         .and_then(|found| found.current_context.as_deref());
-    // A pod has a ServiceAccount instead.
+    // Without a kubeconfig, use the pod's ServiceAccount.
     if current.is_none_or(str::is_empty)
         && file.is_none()
         && context.is_none()

@@ -1,4 +1,5 @@
-//! What people call a key: `payments/rate-limit` by the name of a `ConfigNamespace`, or `/teams/payments/rate-limit`.
+//! Resolves key and namespace arguments: `payments/rate-limit` by `ConfigNamespace` name, or
+//! `/teams/payments/rate-limit` by absolute path.
 
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::{ClusterRef, ConfigNamespace};
@@ -10,16 +11,15 @@ use crate::failure::{Failure, FailureKind};
 /// A config namespace, or a key in one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConfigLocation {
-    /// The config namespace.
     pub(crate) namespace: NamespacePath,
-    /// The key, if one is meant.
+    /// `None` if the location is the namespace itself.
     pub(crate) key: Option<ConfigKey>,
-    /// Name of the `ConfigNamespace`, and its cluster, where the Kubernetes namespace has one for this path.
+    /// Name and cluster of the `ConfigNamespace` for this path, if the Kubernetes namespace has one.
     pub(crate) object: Option<(String, ClusterRef)>,
 }
 
 impl ConfigLocation {
-    /// Finds what `text` names.
+    /// Resolves `text` against the `ConfigNamespace` objects in the selected Kubernetes namespace.
     pub(crate) async fn find(connection: &Connection, text: &str) -> Result<Self, Failure> {
         let namespaces = connection.list().await?;
         let mut found = Self::resolve(&namespaces, text);
@@ -32,13 +32,13 @@ impl ConfigLocation {
         found
     }
 
-    /// Likewise; without a text the `ConfigNamespace` that has all others here below it, or everything.
+    /// Like `find`, but defaults to the `ConfigNamespace` that is an ancestor of all the others, or else to `/`.
     pub(crate) async fn find_or_default(connection: &Connection, text: Option<&str>) -> Result<Self, Failure> {
         let namespaces = connection.list::<ConfigNamespace>().await?;
         Self::resolve(&namespaces, text.unwrap_or_else(|| topmost_path(&namespaces)))
     }
 
-    /// Finds what `text` names, given every `ConfigNamespace` of the Kubernetes namespace.
+    /// Resolves `text`, given every `ConfigNamespace` in the Kubernetes namespace.
     pub(crate) fn resolve(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') {
             return Self::resolve_path(namespaces, text);
@@ -85,12 +85,12 @@ impl ConfigLocation {
         })
     }
 
-    /// The cluster that has it, if an object says so.
+    /// Returns the cluster of the `ConfigNamespace`, if there is one.
     pub(crate) fn cluster(&self) -> Option<&ClusterRef> {
         self.object.as_ref().map(|(_, cluster)| cluster)
     }
 
-    /// The key, which must have been given.
+    /// Returns the key, or a usage error if only a namespace was given.
     pub(crate) fn key(&self) -> Result<&ConfigKey, Failure> {
         self.key.as_ref().ok_or_else(|| {
             FailureKind::Usage.with_message(format!(
@@ -100,7 +100,7 @@ impl ConfigLocation {
         })
     }
 
-    /// As whole path.
+    /// Returns the absolute path, including the key.
     pub(crate) fn path(&self) -> String {
         match &self.key {
             Some(key) => self.namespace.join(key),
@@ -108,13 +108,13 @@ impl ConfigLocation {
         }
     }
 
-    /// The whole path as a namespace: what looked like a key may be one that no object here declares.
+    /// Interprets the whole path as a namespace. The apparent key may be a namespace without a `ConfigNamespace` here.
     pub(crate) fn as_namespace(&self) -> Result<NamespacePath, Failure> {
         NamespacePath::parse(&self.path()).map_err(|error| FailureKind::Usage.with_message(error.to_string()))
     }
 }
 
-/// The path that all others are below; `/` where there is none.
+/// Returns the path among `namespaces` that is an ancestor of all the others, or else `/`.
 fn topmost_path(namespaces: &[ConfigNamespace]) -> &str {
     let shortest = namespaces
         .iter()

@@ -24,29 +24,29 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
-/// The fix for nodes that do not know logins.
+/// Error message for nodes that predate Kubernetes logins.
 pub(crate) const OLD_NODES_MESSAGE: &str =
     "the nodes are too old for Kubernetes logins.\nAsk an admin to upgrade them: set spec.image of the ConfmanCluster";
 
 /// Logs one user in to one cluster.
 pub(crate) struct Provider {
     client: Client,
-    /// Where the caller may be allowed to create the object: their own Kubernetes namespace, then the cluster's.
+    /// Kubernetes namespaces in which to try creating the `ConfmanLogin`: the caller's own, then the cluster's.
     namespaces: Vec<String>,
     cluster: ClusterRef,
     username: String,
     cache: Cache,
 }
 
-/// A session of the user whom the API server authenticates now. It starts from the cache where possible.
+/// Returns a session for the user that the API server currently authenticates, reusing a cached login if possible.
 pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
     let members = cluster.status.iter().flat_map(|status| &status.members);
     let mut versions = members.filter_map(|member| member.version.as_deref()).peekable();
-    // They would count each attempt as a failed login.
+    // 0.1 nodes would count each attempt as a failed login.
     if versions.peek().is_some() && versions.all(|version| version.starts_with("0.1.")) {
         return Err(FailureKind::Rejected.with_message(OLD_NODES_MESSAGE));
     }
-    // Asked every time: one kubeconfig entry can stand for different users, as with AWS_PROFILE.
+    // Not cached: one kubeconfig entry can map to different users, as with AWS_PROFILE.
     let user = KubernetesUser::current(connection).await?;
     let provider = Provider::new(connection, cluster, &user);
     let login = match provider.cache.load() {
@@ -82,7 +82,7 @@ impl Provider {
         }
     }
 
-    /// The object for `key`.
+    /// Builds the `ConfmanLogin` object for `key`.
     pub(crate) fn build_object(&self, key: &LoginKey) -> ConfmanLogin {
         let public_key = key.public_key();
         let id: String = Digest::of(&public_key).hex().chars().take(20).collect();
@@ -111,7 +111,7 @@ impl Provider {
         Api::namespaced(self.client.clone(), namespace)
     }
 
-    /// A new login, which is also cached.
+    /// Obtains a new login and caches it.
     async fn issue(&self) -> Result<Login, Failure> {
         let key = generate_key()?;
         let created = self.create(&self.build_object(&key), &PostParams::default()).await;
@@ -159,12 +159,11 @@ impl LoginProvider for Provider {
     }
 }
 
-/// A new private key.
 pub(crate) fn generate_key() -> Result<LoginKey, Failure> {
     LoginKey::generate().map_err(|error| FailureKind::Runtime.with_message(format!("cannot generate a key: {error}")))
 }
 
-/// Why the API server did not take a `ConfmanLogin`, with the fix.
+/// Converts the API server's rejection of a `ConfmanLogin` to a failure with advice.
 pub(crate) fn login_failure(error: &kube::Error) -> Failure {
     let what = "create a ConfmanLogin";
     let kube::Error::Api(status) = error else {

@@ -1,4 +1,8 @@
-//! `kubectl confman`: what people do with Confman, from where they are already logged in.
+//! The `kubectl confman` plugin: submits, reviews and reads configuration with the user's Kubernetes credentials.
+//!
+//! Writes create or patch Kubernetes objects through `connection`, and the operator relays them to the nodes. Reads of
+//! values, history and the audit log go to the nodes through `nodes`, by default over a port-forward. Each subcommand
+//! is a module under `command`.
 
 mod args;
 mod candidates;

@@ -11,7 +11,7 @@ use crate::files::read;
 
 const API_VERSION_PREFIX: &[u8] = b"confman.io/v1";
 
-/// Our objects in these files and folders; `-` is standard input. Other manifests are skipped.
+/// Reads the Confman objects in these files and directories; `-` is standard input. Other manifests are skipped.
 pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     let mut files = Vec::new();
     for path in paths {
@@ -21,7 +21,7 @@ pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     let mut objects = Vec::new();
     for file in files {
         let bytes = read(&file, u64::MAX)?;
-        // Without the zero bytes, UTF-16 is found too.
+        // Drop zero bytes so that the search also works in UTF-16 files.
         let narrow: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
         if narrow
             .windows(API_VERSION_PREFIX.len())
@@ -60,7 +60,7 @@ fn collect_files(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     Ok(())
 }
 
-/// An empty local patch prints each object as JSON, without a cluster.
+/// Parses manifests by running an empty `kubectl patch --local`, which prints each object as JSON without a cluster.
 fn parse(bytes: &[u8]) -> io::Result<Vec<Value>> {
     let mut child = Command::new(std::env::var_os("KUBECTL_PATH").unwrap_or_else(|| "kubectl".into()))
         .args([

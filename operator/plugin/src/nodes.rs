@@ -1,5 +1,5 @@
-//! The nodes of a cluster, which know values, versions and the audit trail: reached through a port that is forwarded to one
-//! of their pods, as `kubectl port-forward` does it.
+//! Connects and authenticates to a cluster's nodes, which serve values, history and the audit log. Without `--url`,
+//! they are reached through a port-forward to one of their pods, like `kubectl port-forward`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -29,35 +29,35 @@ use crate::proxy::{self, Proxies};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::sanitize;
 
-/// Port of a pod where nodes answer.
+/// The nodes' HTTP API port.
 const NODE_HTTP_PORT: u16 = 8080;
-/// Nodes themselves wait up to 10 s for a commit.
+/// Longer than the 10 s that a node itself waits for a commit.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Nodes that can be asked.
+/// A client for a cluster's nodes, with the context needed to explain authentication errors.
 #[derive(Clone)]
 pub(crate) struct NodeConnection {
     pub(crate) client: Client,
     cluster: String,
     credential: Credential,
-    /// Why the Kubernetes login is not used, unless a credential was given.
+    /// The reason why the Kubernetes login is not in use. `None` if it is, or if a credential was given.
     login_failure: Option<Failure>,
 }
 
 impl NodeConnection {
-    /// Nodes of this cluster, or of the only one.
+    /// Connects to the referenced cluster, or to the only one.
     pub(crate) async fn connect(connection: &Connection, cluster: Option<&ClusterRef>) -> Result<Self, Failure> {
         let cluster = connection.cluster(cluster).await?;
         Self::for_cluster(connection, &cluster, None).await
     }
 
-    /// Nodes that have `place`.
+    /// Connects to the cluster that stores `location`.
     pub(crate) async fn for_location(connection: &Connection, location: &ConfigLocation) -> Result<Self, Failure> {
         let cluster = connection.cluster(location.cluster()).await?;
         Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
-    /// Nodes of this cluster, with the credential that was given or else the Kubernetes login.
+    /// Connects to `cluster` with the explicit credential, or else with the Kubernetes login.
     pub(crate) async fn for_cluster(
         connection: &Connection,
         cluster: &ConfmanCluster,
@@ -75,7 +75,7 @@ impl NodeConnection {
         }
     }
 
-    /// The nodes at `--url`, with the credential that was given.
+    /// Connects to the nodes at `--url` with the explicit credential, without Kubernetes.
     pub(crate) fn direct(options: &Options) -> Result<Self, Failure> {
         if options.url.is_empty() {
             return Err(FailureKind::Usage.with_message("without Kubernetes, give --url or set CONFMAN_URL"));
@@ -98,8 +98,8 @@ impl NodeConnection {
         }
     }
 
-    /// Uses the kubeconfig's token if the cluster accepts it and gives it a role at `place`, else the Kubernetes login. Falls back to
-    /// what else the cluster accepts if the login fails, or has no role there.
+    /// Chooses a credential. Prefers the kubeconfig's token if the cluster accepts it and it has a role at `location`,
+    /// then the Kubernetes login. If the login fails or has no role there, uses `credential::fallback`.
     async fn log_in(
         self,
         connection: &Connection,
@@ -141,13 +141,13 @@ impl NodeConnection {
         Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
     }
 
-    /// The caller as the nodes know them.
+    /// Returns the caller's identity as the nodes see it.
     pub(crate) async fn whoami(&self) -> Result<WhoamiView, Failure> {
         let response = self.client.whoami().await;
         response.map_err(|error| self.to_failure("log in to the nodes", &error))
     }
 
-    /// What an error means that came while the nodes were asked to do `what`.
+    /// Converts a client error to a failure with advice. `action` completes the phrase "cannot …".
     pub(crate) fn to_failure(&self, action: &str, error: &ClientError) -> Failure {
         let status = error.problem().map(|problem| problem.status);
         let detail = error
@@ -170,7 +170,7 @@ impl NodeConnection {
         }
     }
 
-    /// What to do when the nodes do not know the caller.
+    /// Returns advice for a 401 response, according to the credential in use.
     fn unauthorized_advice(&self, error: &ClientError, detail: &str) -> String {
         let cluster = &self.cluster;
         let field = error.problem().and_then(|problem| problem.field.as_deref());
@@ -196,14 +196,15 @@ impl NodeConnection {
     }
 }
 
-/// Whether `caller` has a role at `place`, whose key may really be a namespace. Assumed where the list of roles is cut.
+/// Returns whether `caller` has a role at `location`, whose key may really be a namespace. Assumes so if the role list
+/// is truncated.
 fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
     let mut namespaces = caller.roles.iter().map(|grant| &grant.namespace);
     caller.roles.len() >= limits::PAGE.value
         || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.path())
 }
 
-/// A client without a credential, at `--url` or through a forwarded port.
+/// Builds an anonymous client for `--url`, or else for a new port-forward.
 async fn open_client(connection: &Connection, cluster: &ConfmanCluster) -> Result<Client, Failure> {
     let options = &connection.options;
     let endpoints = if options.url.is_empty() {
@@ -214,7 +215,7 @@ async fn open_client(connection: &Connection, cluster: &ConfmanCluster) -> Resul
     build_client(options, endpoints)
 }
 
-/// A client without a credential.
+/// Builds an anonymous client for `endpoints`.
 fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
     let ca_pem = options.ca_file.as_ref().map(|file| {
         let unreadable = |error| FailureKind::Usage.with_message(format!("--ca-file {}: {error}", file.display()));
@@ -235,7 +236,7 @@ fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Fai
     client.map_err(|error| FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(&error))))
 }
 
-/// A value from the JSON text and type that a node answered.
+/// Parses a value from the JSON text and type in a node's response.
 pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigValue, Failure> {
     let text = || serde_json::from_str::<String>(json).unwrap_or_default();
     let value = if value_type == ValueType::Binary {
@@ -248,7 +249,7 @@ pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigVal
     value.map_err(|error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}")))
 }
 
-/// Every item of a list that comes in pages.
+/// Fetches every page of a list.
 pub(crate) async fn collect_pages<T>(
     mut page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
 ) -> Result<Vec<T>, ClientError> {
@@ -256,7 +257,7 @@ pub(crate) async fn collect_pages<T>(
     let mut next = Some(Paging::default());
     while let Some(paging) = next {
         let found = match page(paging).await {
-            // The view changed between two pages.
+            // The view changed between two pages; start over.
             Err(error) if restarts > 0 && error.problem().is_some_and(|problem| problem.status == 409) => {
                 restarts -= 1;
                 (items, next) = (Vec::new(), Some(Paging::default()));
@@ -270,13 +271,12 @@ pub(crate) async fn collect_pages<T>(
     Ok(items)
 }
 
-/// Opens a port on the loopback that leads to a node, for as long as this program runs. It is plain HTTP here, whatever the node
-/// speaks.
+/// Forwards a loopback port to a node until the process exits. The local side is plain HTTP even if the node uses TLS.
 async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<SocketAddr, Failure> {
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
     let pod = ready_pod(&pods, cluster).await?;
     let what = format!("forward a port to pod {pod}");
-    // The first connection is made at once: it says whether one may.
+    // Open the first connection now, so that an RBAC error is reported immediately.
     let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
     let mut opened = Some(first.map_err(|error| kube_failure(&what, &error))?);
     let listen_error =
@@ -294,7 +294,7 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
                 Some(forwarder) => Ok(forwarder),
                 None => pods.portforward(&pod, &[NODE_HTTP_PORT]).await,
             };
-            // Where that fails, the connection ends unanswered, and the caller is told so.
+            // On failure the local connection is closed, and the HTTP client reports the error.
             let Some(mut remote) = forwarder
                 .ok()
                 .and_then(|mut forwarder| forwarder.take_stream(NODE_HTTP_PORT))
@@ -314,7 +314,8 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
     Ok(address)
 }
 
-/// A pod that serves; the leader's if it does, which has seen everything. Pods are read by name: RBAC may allow only those.
+/// Returns a ready pod, preferring the leader, which has the latest state. Pods are read by name because RBAC may allow
+/// only those names.
 async fn ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, Failure> {
     let name = cluster.name_any();
     let leader = cluster.status.as_ref().and_then(|status| status.leader.clone());

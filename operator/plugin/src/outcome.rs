@@ -1,4 +1,5 @@
-//! What the cluster says to a request or a review: waited for, and told in a sentence.
+//! Watches an object until the cluster responds to a submission or review, and turns its status into a message for the
+//! user.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::request::{
 use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
 use crate::text::sanitize;
 
-/// How long to wait.
+/// The `--timeout` option of commands that wait for the cluster.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct TimeoutArgs {
     /// Maximum time to wait for the cluster, such as 30s or 5m.
@@ -27,26 +28,27 @@ pub(crate) struct TimeoutArgs {
     pub(crate) timeout: Duration,
 }
 
-/// `30s`, `5m`, `2h`.
+/// Parses a duration such as `30s`, `5m` or `2h`.
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let parsed = text.parse::<SignedDuration>().ok();
     let parsed = parsed.and_then(|given| Duration::try_from(given).ok());
     parsed.ok_or_else(|| "it must be a duration like 30s, 5m or 2h".to_owned())
 }
 
-/// What an object says so far: the answer, or where it stands meanwhile.
+/// The result of inspecting a watched object: `Break` with the final result, or `Continue` with a progress message.
 pub(crate) type WaitStep = ControlFlow<Result<String, Failure>, String>;
 
-/// Something that was found out about an object.
+/// The successful result of waiting on an object.
 #[derive(Debug)]
 pub(crate) struct WaitOutcome<K> {
-    /// In words.
+    /// Sanitized summary for the user.
     pub(crate) message: String,
-    /// The object as it was then.
+    /// The object at the moment the wait ended.
     pub(crate) object: K,
 }
 
-/// Waits until `look` finds an answer in a request; says each time it moves. Without a time it waits for ever.
+/// Watches request `name` until `inspect` returns a result, reporting progress meanwhile. Waits forever without a
+/// `timeout`.
 pub(crate) async fn wait_for_request(
     connection: &Connection,
     name: &str,
@@ -61,8 +63,8 @@ pub(crate) async fn wait_for_request(
     .await
 }
 
-/// Waits until `look` finds an answer in the object `name`, and says where it stands meanwhile. `advice` is the command that says why it
-/// takes so long.
+/// Watches object `name` until `inspect` breaks, reporting progress meanwhile. `advice` is the subcommand to suggest on
+/// timeout.
 pub(crate) async fn watch_until<K: Object>(
     connection: &Connection,
     name: &str,
@@ -86,7 +88,7 @@ pub(crate) async fn watch_until<K: Object>(
                     ControlFlow::Continue(status) => progress.update(sanitize(&status)),
                 },
                 Ok(None) => return Err(FailureKind::NotFound.with_message(format!("{name} was deleted meanwhile"))),
-                // The watch is begun anew, after a pause.
+                // The watcher restarts itself after a backoff.
                 Err(error) => progress.update(format!("the API server does not answer: {}", with_causes(&error))),
             }
         }
@@ -104,7 +106,7 @@ pub(crate) async fn watch_until<K: Object>(
     })
 }
 
-/// Where a request stands, in a few words.
+/// Summarizes the state of a request for a progress line.
 pub(crate) fn progress_message(object: &PublishRequest) -> String {
     let name = object.name_any();
     match &object.status {
@@ -116,7 +118,8 @@ pub(crate) fn progress_message(object: &PublishRequest) -> String {
     }
 }
 
-/// Why the cluster does not count the review of `reviewer`, once it has looked at the one that is there now.
+/// Returns the cluster's rejection of the current review by `reviewer`. Rejections of their earlier reviews are
+/// ignored.
 pub(crate) fn review_rejection(refused: &[RefusedReview], reviews: &[Review], reviewer: &str) -> Option<Failure> {
     let own = reviews.iter().find(|review| review.reviewer == reviewer)?;
     let given_at = own.stamp.as_ref().map(|stamp| &stamp.time);
@@ -126,7 +129,7 @@ pub(crate) fn review_rejection(refused: &[RefusedReview], reviews: &[Review], re
     Some(FailureKind::Rejected.with_message(format!("the cluster does not count it: {}", refused.message)))
 }
 
-/// What came of a review, given how many steps were recorded `before` it.
+/// Derives the outcome of a review from the status. `steps_before` is the number of steps recorded before the review.
 pub(crate) fn review_outcome(
     object: &PublishRequest,
     reviewer: &str,
@@ -150,13 +153,13 @@ pub(crate) fn review_outcome(
     let result = if steps.any(|step| step.step == decision.step()) {
         recorded_outcome(object, status, decision)
     } else {
-        // Somebody else may have ended it.
+        // Another user may have ended the request.
         final_outcome(object)
     };
     result.map_or_else(|| ControlFlow::Continue(progress_message(object)), ControlFlow::Break)
 }
 
-/// What a decision has led to that the cluster has recorded.
+/// Returns the outcome of a decision that the cluster has recorded.
 fn recorded_outcome(
     object: &PublishRequest,
     status: &PublishRequestStatus,
@@ -180,7 +183,7 @@ fn recorded_outcome(
     }
 }
 
-/// What became of a request; nothing while it waits for people.
+/// Returns the final outcome of a request, or `None` while it is still open.
 pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Failure>> {
     let status = object.status.as_ref()?;
     let name = object.name_any();
@@ -199,7 +202,6 @@ fn undo_hint(object: &PublishRequest, status: &PublishRequestStatus) -> String {
         .unwrap_or_default()
 }
 
-/// How a request was published.
 pub(crate) fn published_message(object: &PublishRequest, status: &PublishRequestStatus) -> String {
     if let Some(keys) = &status.base_versions {
         return match keys.len() {
@@ -219,13 +221,13 @@ pub(crate) fn published_message(object: &PublishRequest, status: &PublishRequest
     }
 }
 
-/// True if it asked for what was live: nobody has published anything then, whatever the record says.
+/// Returns whether the requested values were already live. Nothing was published then, whatever the recorded steps say.
 pub(crate) fn was_already_live(status: &PublishRequestStatus) -> bool {
     let mut conditions = status.conditions.iter();
     conditions.any(|condition| condition.reason == "AlreadyPublished")
 }
 
-/// What somebody says to a request.
+/// An action that a user takes on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 pub(crate) enum Decision {
     Approve,
@@ -236,12 +238,12 @@ pub(crate) enum Decision {
 }
 
 impl Decision {
-    /// As it stands in a review.
+    /// Returns the value for a review's `decision` field.
     pub(crate) fn name(self) -> &'static str {
         self.into()
     }
 
-    /// The step that the cluster records for it. An undo is in `status.undone` instead.
+    /// Returns the step that the cluster records for this decision. An undo appears in `status.undone` instead.
     pub(crate) const fn step(self) -> &'static str {
         match self {
             Self::Approve => "Approved",

@@ -1,4 +1,4 @@
-//! What a command prints: for people, or as data for programs.
+//! Writes command output: human-readable text, JSON or YAML to standard output, and notices to standard error.
 
 use std::io::{self, IsTerminal as _, Write};
 
@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::failure::{Failure, FailureKind};
 
-/// How the answer is printed.
+/// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
     /// Human-readable.
@@ -24,7 +24,7 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// Prints `data`, or for people what `text` makes of it.
+    /// Prints `data` as JSON or YAML, or the result of `text` for the human-readable formats.
     pub(crate) fn print(self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         match self {
             Self::Table | Self::Wide | Self::Markdown => write(&text()),
@@ -33,25 +33,23 @@ impl Format {
         }
     }
 
-    /// Whether people want to know more.
     pub(crate) fn is_wide(self) -> bool {
         self == Self::Wide
     }
 
-    /// Whether a program reads the answer.
     pub(crate) fn is_machine_readable(self) -> bool {
         matches!(self, Self::Json | Self::Yaml)
     }
 }
 
-/// `data` as YAML that every reader takes for the same: kubectl reads YAML 1.1, to which a plain `no` is false.
+/// Serializes `data` as YAML that all parsers read alike. kubectl uses YAML 1.1, where an unquoted `no` is false.
 fn to_yaml(data: &impl Serialize, convert: fn(&str) -> Option<String>) -> Result<String, Failure> {
     let json = serde_json::to_string(data).map_err(|error| serialize_error(&error))?;
     let yaml = convert(&json);
     yaml.ok_or_else(|| FailureKind::Runtime.with_message("the response is nested too deeply for YAML: use -o json"))
 }
 
-/// `data` as YAML for Git, with text of several lines as block scalars.
+/// Serializes `data` as YAML for Git, with multi-line strings as block scalars.
 pub(crate) fn to_yaml_file(data: &impl Serialize) -> Result<String, Failure> {
     to_yaml(data, confman_api::yaml::with_block_scalars)
 }
@@ -60,7 +58,7 @@ fn serialize_error(error: &dyn std::error::Error) -> Failure {
     FailureKind::Runtime.with_message(format!("the response cannot be printed: {error}"))
 }
 
-/// Writes text to standard output, colours only on a terminal that wants them.
+/// Writes text to standard output, stripping colours unless it is a terminal that supports them.
 pub(crate) fn write(text: &str) -> Result<(), Failure> {
     let mut out = anstream::AutoStream::auto(io::stdout().lock());
     map_write_error(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
@@ -81,12 +79,13 @@ fn map_write_error(result: io::Result<()>) -> Result<(), Failure> {
     })
 }
 
-/// Tells people how far a command is; standard output stays for the answer.
+/// Prints a notice or warning to standard error, keeping standard output for the result.
 pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
 }
 
-/// What a command waits for: one line that changes on a terminal and is gone afterwards, and otherwise a line each time.
+/// A progress message on standard error. On a terminal it is one line, updated in place and erased on drop; otherwise
+/// each update is a new line.
 #[derive(Default)]
 pub(crate) struct Progress {
     last: String,
@@ -95,13 +94,13 @@ pub(crate) struct Progress {
 impl Progress {
     const ERASE: &'static str = "\r\u{1b}[K";
 
-    /// Says it, if it is news.
+    /// Shows `text`, unless it is unchanged.
     pub(crate) fn update(&mut self, text: String) {
         if text == self.last {
             return;
         }
         if io::stderr().is_terminal() {
-            // A terminal that is gone needs no progress.
+            // Ignore errors: a closed terminal needs no progress.
             let _ = write!(io::stderr(), "{}{text} …", Self::ERASE);
         } else {
             print_notice(&text);
@@ -109,7 +108,6 @@ impl Progress {
         self.last = text;
     }
 
-    /// What was said last.
     pub(crate) fn last_message(&self) -> &str {
         &self.last
     }

@@ -1,5 +1,5 @@
-//! TLS to a node through a forwarded port. The connection goes through the API server to the loopback of one pod, and the API
-//! server vouches for that; so any certificate will do, and nobody needs the CA of the cluster to look at a value.
+//! TLS to a node through a port-forward. The API server vouches that the connection ends at the pod's loopback, so any
+//! certificate is accepted and users do not need the cluster's CA to read a value.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, ring, verify_tls12_signature,
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
-/// Speaks TLS through a forwarded port, and only there.
+/// Returns a connector that accepts any certificate. Use it only through a port-forward.
 pub(crate) fn connector() -> Result<TlsConnector, Error> {
     let provider = Arc::new(ring::default_provider());
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -20,7 +20,7 @@ pub(crate) fn connector() -> Result<TlsConnector, Error> {
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-/// Whoever answers in the pod is the node; that it holds the key of its certificate is verified all the same.
+/// Accepts any certificate, but still verifies that the server holds its private key.
 #[derive(Debug)]
 struct PortForwardVerifier(Arc<CryptoProvider>);
 

@@ -26,7 +26,7 @@ impl Proxies {
         }
     }
 
-    /// The proxy for `server`, as it was set. Loopback addresses never use one.
+    /// Returns the unparsed proxy setting for `server`. Loopback addresses never use a proxy.
     pub(crate) fn for_server(&self, server: &Uri) -> Option<&str> {
         let (proxy, default_port) = match server.scheme_str() {
             Some("http") => (self.http.as_deref()?, 80),
@@ -69,7 +69,7 @@ fn matches(entry: &str, host: &str, port: u16) -> bool {
     }
 }
 
-/// A proxy setting as a URL that kube-rs takes. The error leaves the setting out: it may contain a password.
+/// Converts a proxy setting to a URL that kube-rs accepts. The error omits the setting, which may contain a password.
 pub(crate) fn parse(setting: &str) -> Result<Uri, &'static str> {
     let invalid = "the proxy in proxy-url, HTTPS_PROXY or HTTP_PROXY is not an http, https or socks5 URL";
     let (scheme, rest) = setting.split_once("://").unwrap_or(("http", setting));

@@ -1,4 +1,5 @@
-//! A publish request as a reviewer reads it, and whether its digest is really of what it shows.
+//! Helpers for `PublishRequest` objects: status queries, formatting for reviewers, and verification that the digest in
+//! the status matches the spec.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -19,33 +20,34 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{BAD, BOLD, Cell, DIM, GOOD, Table, WAITING};
 use crate::text::{excerpt, format_age, sanitize};
 
-/// No key has more versions than this in practice; trying them all takes well under a second.
+/// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well
+/// under a second.
 const MAX_BASE_VERSION: u64 = 100_000;
 
-/// Whether a request is decided. A published one may still be undone.
+/// Returns whether the request has reached a final state. A published one may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
     matches!(state(object), "Published" | "Rejected" | "Withdrawn" | "Superseded")
 }
 
-/// Whether the cluster refused to take it, so that nobody can decide about it.
+/// Returns whether the cluster rejected the submission itself, so that the request can never be reviewed.
 pub(crate) fn is_submission_rejected(object: &PublishRequest) -> bool {
     let status = object.status.as_ref();
     status.is_some_and(|status| status.digest.is_none() && stalled_message(status).is_some())
 }
 
-/// Whether the cluster took it for one that was published before, and did nothing.
+/// Returns whether the cluster ignored the request as a duplicate of one already published.
 pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
     let status = object.status.as_ref();
     state(object) == "Superseded" && status.is_some_and(|status| stalled_message(status).is_none())
 }
 
-/// Where a request stands.
+/// Returns `status.state`, or `Submitted` if the operator has not set it yet.
 pub(crate) fn state(object: &PublishRequest) -> &str {
     let state = object.status.as_ref().and_then(|status| status.state.as_deref());
     state.unwrap_or("Submitted")
 }
 
-/// The state in its colour; `WrongCa` for an open request that can no longer be published.
+/// Returns the state as a coloured cell; `WrongCa` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some();
     let state = if is_outdated { "Outdated" } else { state(object) };
@@ -57,12 +59,12 @@ pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     Cell::styled(state, style)
 }
 
-/// Who asked.
+/// Returns the requester's username; empty if the request has no stamp.
 pub(crate) fn requester(object: &PublishRequest) -> &str {
     object.spec.requested_by.as_ref().map_or("", |by| by.username.as_str())
 }
 
-/// `1 of 2`.
+/// Formats the counted and required approvals, such as `1 of 2`.
 pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
     let number = |number: Option<i32>| number.unwrap_or_default();
     format!(
@@ -72,13 +74,12 @@ pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
     )
 }
 
-/// How long ago it was made.
 pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
     let created = object.creation_timestamp();
     created.map(|created| format_age(now, created.0)).unwrap_or_default()
 }
 
-/// `NAMESPACE/KEY`, or `NAMESPACE (3 keys)`.
+/// Formats the request's target as `NAMESPACE/KEY` or `NAMESPACE (3 keys)`.
 pub(crate) fn format_target(namespace: &str, spec: &PublishRequestSpec) -> String {
     match spec.keys().collect::<Vec<_>>().as_slice() {
         [key] => format!("{}/{key}", namespace.trim_end_matches('/')),
@@ -86,7 +87,7 @@ pub(crate) fn format_target(namespace: &str, spec: &PublishRequestSpec) -> Strin
     }
 }
 
-/// Its operations, each once.
+/// Lists the distinct operations in `spec`, separated by commas.
 pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
     let named = spec.changes.iter().map(|change| match change.operation.as_str() {
         "" => "Put",
@@ -96,7 +97,6 @@ pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
     Vec::from_iter(named.chain(own).collect::<BTreeSet<_>>()).join(", ")
 }
 
-/// Requests as a list.
 pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
     let mut table = Table::new(&[
         "REQUEST",
@@ -127,28 +127,29 @@ pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
     table.to_string()
 }
 
-/// What warns that something else went live since this was asked for, so that approving it publishes nothing.
+/// Returns the warning that another change was published after this request was submitted, so approving it would
+/// publish nothing.
 pub(crate) fn outdated_message(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let outdated = conditions.find(|condition| condition.reason == "Outdated")?;
     Some(&outdated.message)
 }
 
-/// Why an approved request is not published yet, if its `publishAt` or a freeze holds it back.
+/// Returns the message that explains why `publishAt` or a freeze delays an approved request.
 pub(crate) fn hold_reason(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let held = conditions.find(|it| it.type_ == "Approved" && ["Scheduled", "Frozen"].contains(&it.reason.as_str()))?;
     Some(&held.message)
 }
 
-/// Whether its undo window is open and unused. The nodes also check that its keys have not changed since.
+/// Returns whether the undo window is open and unused. The nodes also check that the keys have not changed since.
 pub(crate) fn is_undoable(object: &PublishRequest) -> bool {
     let status = object.status.as_ref().filter(|status| status.undone.is_none());
     let until = status.and_then(|status| status.undo_until.as_ref()?.parse::<Timestamp>().ok());
     until.is_some_and(|until| Timestamp::now() <= until)
 }
 
-/// `undone by user:bob at …: why`.
+/// Describes the undo, if there was one: `undone by user:bob at …: comment`.
 pub(crate) fn undo_summary(status: &PublishRequestStatus) -> Option<String> {
     let undone = status.undone.as_ref()?;
     Some(translate::terms::describe_undo(
@@ -158,7 +159,7 @@ pub(crate) fn undo_summary(status: &PublishRequestStatus) -> Option<String> {
     ))
 }
 
-/// One line for each label that has a content; further lines of it stand below the first.
+/// Formats aligned `label content` lines, skipping empty fields and indenting continuation lines.
 pub(crate) fn format_fields(fields: impl IntoIterator<Item = (&'static str, String)>) -> String {
     let mut text = String::new();
     for (label, content) in fields.into_iter().filter(|(_, content)| !content.is_empty()) {
@@ -169,7 +170,7 @@ pub(crate) fn format_fields(fields: impl IntoIterator<Item = (&'static str, Stri
     text
 }
 
-/// Lines of a unified diff in their colours.
+/// Sanitizes and colours the lines of a unified diff.
 pub(crate) fn colorize_diff(diff: &str) -> String {
     let mut text = String::new();
     for line in sanitize(diff).lines() {
@@ -184,19 +185,19 @@ pub(crate) fn colorize_diff(diff: &str) -> String {
     text
 }
 
-/// What is known of the digest that a reviewer agrees to.
+/// The result of recomputing a request's digest from its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DigestCheck {
-    /// It is of exactly this key, operation and value, on top of this version.
+    /// The digest matches the single key, operation and value, on top of this base version.
     SingleKey(u64),
-    /// It is of exactly these keys, operations and values.
+    /// The digest matches all keys, operations and values of the change set.
     ChangeSet,
-    /// The value is in the cluster and not in the object: only the nodes can tell.
+    /// The value is stored on the nodes rather than in the object (a rollback), so only they can verify the digest.
     Unverifiable,
 }
 
-/// Computes the digest of a request anew from what its object says. Whoever approves a digest approves what it was made of,
-/// whatever is shown beside it.
+/// Recomputes the digest from the spec and compares it with the status. A reviewer approves the digest, not the text
+/// shown beside it, so a mismatch is an integrity failure.
 pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace) -> Result<DigestCheck, Failure> {
     let integrity_error = |why: String| {
         FailureKind::Integrity.with_message(format!(
@@ -240,7 +241,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
         })
     };
     let checked = if let [only] = changes.as_slice() {
-        // The version that it was made against is in the digest and not in the object.
+        // The base version is part of the digest but not of the object, so search for it.
         (0..=MAX_BASE_VERSION)
             .find(|version| terms.bind(digest_on(only, *version)) == claimed)
             .map(DigestCheck::SingleKey)
@@ -255,7 +256,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
     checked.ok_or_else(|| integrity_error(format!("the digest {claimed} is not of the change that it shows")))
 }
 
-/// Ada's request for `payments/rate-limit = 1000` with this status, and its namespace.
+/// Test fixture: Ada's request for `payments/rate-limit = 1000` with the given status, and its namespace.
 #[cfg(test)]
 pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigNamespace) {
     let request = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
@@ -269,7 +270,7 @@ pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigName
     (request, serde_json::from_value(namespace).expect("a namespace"))
 }
 
-/// Why a request goes no further, with everything that the schema does not allow.
+/// Returns the message of the `Stalled` condition, followed by any schema violations.
 pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
     let mut conditions = status.conditions.iter();
     let stalled = conditions.find(|condition| condition.type_ == "Stalled" && condition.status == "True")?;
@@ -278,7 +279,7 @@ pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
     Some(stalled.message.clone() + &violations.collect::<String>())
 }
 
-/// `; can be given by …`.
+/// Returns a suffix such as `; user:bob can approve`, to follow an approval count.
 pub(crate) fn approvers_clause(status: &PublishRequestStatus) -> String {
     let eligible = match status.eligible_approvers.as_slice() {
         [] => String::new(),
@@ -287,7 +288,7 @@ pub(crate) fn approvers_clause(status: &PublishRequestStatus) -> String {
     eligible + &admin_clause(status.needs_admin)
 }
 
-/// What to add to a count of approvals if an admin must be among them.
+/// Returns the suffix for an approval count if one approver must be an admin; otherwise empty.
 pub(crate) fn admin_clause(needs_admin: bool) -> String {
     if needs_admin {
         format!("; {NEEDS_ADMIN}")
@@ -296,7 +297,7 @@ pub(crate) fn admin_clause(needs_admin: bool) -> String {
     }
 }
 
-/// The old and new effective values of the keys that involve inheritance; empty if there are none.
+/// Formats the old and new effective values of the keys that involve inheritance; empty if there are none.
 pub(crate) fn effective_text(lines: &[String]) -> String {
     format_fields([("Effective", lines.join("\n"))])
 }

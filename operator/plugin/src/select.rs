@@ -1,4 +1,4 @@
-//! Which request a command is about: the one that was named, or the only one that can be meant.
+//! Selects the publish request that a command acts on: the named one, or else the only one that qualifies.
 
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
@@ -9,7 +9,7 @@ use crate::request::{is_final, is_undoable};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
-/// The request called `name`; without a name the only one whose undo window is open.
+/// Returns the request called `name`, or without a name the only request whose undo window is open.
 pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
         return connection.get_request(name).await;
@@ -20,7 +20,8 @@ pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>
     exactly_one(connection, requests, "can be undone", &advice)
 }
 
-/// The request called `name`; without a name the only open one that `is_meant`. `what` says that of a request.
+/// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
+/// words the predicate for error messages, such as "awaits your review".
 pub(crate) async fn open_request(
     connection: &Connection,
     name: Option<&str>,

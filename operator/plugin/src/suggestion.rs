@@ -1,4 +1,5 @@
-//! `kubectl confman` in the commands that are suggested: with the options that were given, so that they work when they are copied.
+//! Builds the `kubectl confman` prefix of suggested commands. It repeats the caller's global options, so that a
+//! suggestion works when pasted.
 
 use std::fmt;
 use std::sync::OnceLock;
@@ -8,14 +9,13 @@ use clap::{ArgMatches, Command};
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
-/// `kubectl confman` as the caller types it again: in the same place, as the same person.
+/// Displays as `kubectl confman` plus the caller's options, which select the same cluster, namespace and user.
 pub(crate) const KUBECTL_CONFMAN: CommandPrefix = CommandPrefix;
 
-/// Options as they were typed, each with a space before it. One command line is read in the life of this program; before that
-/// nothing was given.
+/// The options to repeat, each preceded by a space. Set once, when the command line is parsed.
 static REPEATED_OPTIONS: OnceLock<String> = OnceLock::new();
 
-/// What the caller has typed.
+/// The type of `KUBECTL_CONFMAN`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommandPrefix;
 
@@ -26,26 +26,27 @@ impl fmt::Display for CommandPrefix {
     }
 }
 
-/// `kubectl confman` as others type it to decide about `request`: their contexts are their own, and may be in another Kubernetes
-/// namespace.
+/// Returns the prefix for a command that another user should run on `request`. It has only `-n`, because their context
+/// is their own and may default to another Kubernetes namespace.
 pub(crate) fn prefix_for_others(request: &PublishRequest) -> String {
     let namespace_flag = request.namespace().map(|namespace| format!(" -n {namespace}"));
     format!("kubectl confman{}", namespace_flag.unwrap_or_default())
 }
 
-/// Remembers what was given on the command line.
+/// Records the global options for `KUBECTL_CONFMAN`.
 pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
-    // It is read once.
+    // The command line is parsed only once, so this cannot fail.
     let _ = REPEATED_OPTIONS.set(options_to_repeat(command, matches));
 }
 
-/// How Kubernetes and the nodes are reached. Credentials are not repeated: screens are copied to others.
+/// Returns the Kubernetes and node options from the command line. Omits credentials, because people share terminal
+/// output.
 pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> String {
     let mut options = String::new();
     for argument in command.get_arguments() {
         let is_repeated = argument.get_help_heading().is_some() && !argument.is_hide_env_values_set();
         let id = argument.get_id().as_str();
-        // What is in the environment is there the next time, too.
+        // Options from environment variables need no repeating.
         if !is_repeated || matches.value_source(id) != Some(ValueSource::CommandLine) {
             continue;
         }
@@ -64,7 +65,7 @@ pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Stri
     options
 }
 
-/// A word as a shell reads it.
+/// Quotes `word` for a POSIX shell, if necessary.
 pub(crate) fn shell_quote(word: &str) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
     if !word.is_empty() && word.chars().all(is_plain) {

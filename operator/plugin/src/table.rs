@@ -1,5 +1,4 @@
-//! Tables as kubectl prints them: headings in capitals, columns as wide as they must be. Colours are taken away again where
-//! the output is no terminal.
+//! kubectl-style tables and the plugin's text styles. Colours are stripped later if the output is not a terminal.
 
 use std::fmt;
 
@@ -7,32 +6,31 @@ use anstyle::{AnsiColor, Style};
 
 use crate::text::sanitize;
 
-/// What is as it should be.
+/// Healthy states and added lines.
 pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
-/// What waits for somebody.
+/// Pending states and warnings.
 pub(crate) const WAITING: Style = AnsiColor::Yellow.on_default();
-/// What went wrong, or is taken away.
+/// Errors and removed lines.
 pub(crate) const BAD: Style = AnsiColor::Red.on_default();
-/// What matters less.
+/// Secondary information.
 pub(crate) const DIM: Style = Style::new().dimmed();
-/// What matters most.
+/// Headings and emphasis.
 pub(crate) const BOLD: Style = Style::new().bold();
 
 const COLUMN_GAP: &str = "   ";
 
-/// One cell.
+/// A table cell: sanitized single-line text and its style.
 pub(crate) struct Cell {
     text: String,
     style: Style,
 }
 
 impl Cell {
-    /// Of a value that may be missing; empty then.
+    /// Returns an empty cell for `None`.
     pub(crate) fn optional(value: Option<impl ToString>) -> Self {
         value.map(|value| value.to_string()).unwrap_or_default().into()
     }
 
-    /// In a style.
     pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Self {
         Self {
             text: sanitize(text.as_ref()).replace(['\n', '\t'], " "),
@@ -47,13 +45,12 @@ impl<T: AsRef<str>> From<T> for Cell {
     }
 }
 
-/// A table.
+/// A table whose `Display` pads each column to its widest cell. The first row holds the headings.
 pub(crate) struct Table {
     rows: Vec<Vec<Cell>>,
 }
 
 impl Table {
-    /// With its headings.
     pub(crate) fn new(headings: &[&str]) -> Self {
         let headings = headings.iter().map(|heading| Cell::styled(heading, BOLD));
         Self {
@@ -61,7 +58,6 @@ impl Table {
         }
     }
 
-    /// One row more.
     pub(crate) fn add_row(&mut self, cells: impl IntoIterator<Item = Cell>) {
         self.rows.push(cells.into_iter().collect());
     }

@@ -3,7 +3,7 @@
 use confman_api::ids::{Period, Timestamp};
 use serde_json::{Value, json};
 
-/// What reviewers approve besides the values.
+/// The terms of a request, which reviewers approve together with its values.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(crate) struct TermOptions {
     /// How long after publishing you or any publisher can undo the change alone, such as 1h; 0s for no undo. Default:

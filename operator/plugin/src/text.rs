@@ -1,15 +1,15 @@
-//! Text that others wrote, and numbers, as a terminal may show them.
+//! Makes untrusted text safe for a terminal, and formats ages and sizes.
 
 use confman_translate::text::escape_unprintable;
 use jiff::Timestamp;
 
-/// `text` without anything that a terminal would obey instead of show, or that nobody sees: others wrote it.
+/// Escapes control and invisible characters in untrusted text, keeping line breaks.
 pub(crate) fn sanitize(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(escape_unprintable).collect();
     lines.join("\n")
 }
 
-/// The first line of `text`, at most `most` characters of it.
+/// Returns the first line of `text`, at most `max_chars` long, ending in `…` if anything was cut.
 pub(crate) fn excerpt(text: &str, max_chars: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     if line.chars().count() <= max_chars && text.lines().count() <= 1 {
@@ -19,7 +19,7 @@ pub(crate) fn excerpt(text: &str, max_chars: usize) -> String {
     format!("{begin}…")
 }
 
-/// How long ago `then` was, in one unit, as kubectl says it.
+/// Formats the time since `then` in a single unit, like kubectl's AGE column.
 pub(crate) fn format_age(now: Timestamp, then: Timestamp) -> String {
     let seconds = now.as_second().saturating_sub(then.as_second()).max(0);
     match seconds {
@@ -30,7 +30,7 @@ pub(crate) fn format_age(now: Timestamp, then: Timestamp) -> String {
     }
 }
 
-/// A number of bytes in the largest unit that leaves a whole number before the point.
+/// Formats a size in the largest binary unit in which it is at least 1, such as `1.5 GiB`.
 pub(crate) fn format_bytes(count: u64) -> String {
     let units = ["B", "KiB", "MiB", "GiB", "TiB"];
     let power = (0..units.len() - 1)

@@ -1,4 +1,4 @@
-//! Who the caller is to the API server.
+//! The caller's Kubernetes identity, and how it matches role subjects.
 
 use confman_api::internal::aws_session_user;
 use confman_api::principal::Principal;
@@ -9,17 +9,15 @@ use kube::api::PostParams;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 
-/// An authenticated user.
+/// A user as authenticated by the API server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KubernetesUser {
-    /// User name.
     pub(crate) name: String,
-    /// Groups.
     pub(crate) groups: Vec<String>,
 }
 
 impl KubernetesUser {
-    /// Asks the API server: only it knows what a credential stands for.
+    /// Looks up the caller with a `SelfSubjectReview`. Only the API server knows who a credential belongs to.
     pub(crate) async fn current(connection: &Connection) -> Result<Self, Failure> {
         let api = Api::<SelfSubjectReview>::all(connection.client.clone());
         let response = api.create(&PostParams::default(), &SelfSubjectReview::default()).await;
@@ -33,7 +31,7 @@ impl KubernetesUser {
         })
     }
 
-    /// Whether one of these role subjects, such as `group:team-a`, is this person or has them in it.
+    /// Returns whether any of `subjects`, such as `group:team-a`, is this user or one of their groups.
     pub(crate) fn is_among(&self, subjects: &[String]) -> bool {
         let names = [
             Principal::from_kubernetes_username(&self.name),
@@ -43,13 +41,14 @@ impl KubernetesUser {
         groups.chain(names).any(|own| subjects.contains(&own.to_string()))
     }
 
-    /// Whether `username` is this person, perhaps in another AWS role.
+    /// Returns whether `username` is this user, possibly under another AWS role.
     pub(crate) fn is_same_user(&self, username: &str) -> bool {
         canonical_principal(username) == canonical_principal(&self.name)
     }
 }
 
-/// Assumes that AWS roles are trusted: this only selects what is listed, and the cluster decides what counts.
+/// Maps a username to its principal, assuming that AWS roles are trusted. This only filters listings; the cluster
+/// decides which reviews count.
 fn canonical_principal(username: &str) -> Principal {
     aws_session_user(username).unwrap_or_else(|| Principal::from_kubernetes_username(username))
 }

@@ -1,4 +1,5 @@
-//! The new value of a key as people write it, and the publish request that asks for it.
+//! Arguments that describe a change to one key, and their conversion to a `PublishRequest`. Shared by `submit` and
+//! `render`.
 
 use std::path::PathBuf;
 
@@ -21,7 +22,7 @@ use crate::terms::TermOptions;
 use crate::text::sanitize;
 use crate::{candidates, files};
 
-/// What is to be published.
+/// The key to change, and its new value or deletion.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct ChangeArgs {
     /// The key.
@@ -42,7 +43,7 @@ pub(crate) struct ChangeArgs {
     pub(crate) about: RequestArgs,
 }
 
-/// What is said about a change.
+/// The request's options other than its values: reason, precondition, co-authors and terms.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct RequestArgs {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
@@ -59,7 +60,7 @@ pub(crate) struct RequestArgs {
 }
 
 impl ChangeArgs {
-    /// The request for it; Kubernetes is only asked where the key is named by its whole path.
+    /// Builds the `PublishRequest`. Contacts Kubernetes only if the key is given as an absolute path.
     pub(crate) async fn build_request(&self, options: &Options) -> Result<PublishRequest, Failure> {
         let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
@@ -79,7 +80,8 @@ impl ChangeArgs {
         self.about.build_request(spec)
     }
 
-    /// The new value; none for a deletion. Prints the warnings, also about a credential if the request `is_effective_in_any` with its value.
+    /// Reads the new value, or `None` for a deletion, and prints warnings about it. If `is_inline`, the value will
+    /// appear in the request, so an apparent credential also gets a warning.
     pub(crate) fn read_value(&self, is_inline: bool) -> Result<Option<ConfigValue>, Failure> {
         let bytes = match (&self.value, &self.file) {
             _ if self.delete => return Ok(None),
@@ -107,7 +109,7 @@ impl ChangeArgs {
     }
 }
 
-/// The field of a change that holds `value` exactly.
+/// Returns a JSON object with the one spec field that represents `value` without loss.
 pub(crate) fn value_field(value: &ConfigValue) -> Value {
     let json = to_json(value);
     match value.value_type() {
@@ -123,12 +125,13 @@ pub(crate) fn value_field(value: &ConfigValue) -> Value {
     }
 }
 
-/// Whether a value can be a field of an object: kubectl drops nulls, and may round large numbers.
+/// Returns whether `value` survives as a field of an object: kubectl drops nulls and may round large numbers.
 pub(crate) fn survives_kubectl(value: &Value) -> bool {
     !translate::config_set::has_null(value) && !translate::has_large_number(value)
 }
 
-/// The `ConfigNamespace` that declares the namespace of a key, and the key.
+/// Returns the name of the `ConfigNamespace` that declares the location's namespace, and the key. Fails if either is
+/// missing.
 pub(crate) fn object_and_key(location: &ConfigLocation) -> Result<(String, String), Failure> {
     let key = location.key()?.to_string();
     let Some((object, _)) = &location.object else {
@@ -143,7 +146,8 @@ pub(crate) fn object_and_key(location: &ConfigLocation) -> Result<(String, Strin
 }
 
 impl RequestArgs {
-    /// The request with this spec, named by its content: the same change has the same name, and another change another one.
+    /// Builds a `PublishRequest` from `spec` and these options. Its name is derived from its content, so equal changes
+    /// get equal names.
     pub(crate) fn build_request(&self, mut spec: Value) -> Result<PublishRequest, Failure> {
         if let Some(reason) = &self.reason {
             spec["reason"] = json!(reason);
@@ -172,7 +176,7 @@ impl RequestArgs {
     }
 }
 
-/// A key as the beginning of an object's name, which has lower-case letters, digits and `-` only.
+/// Converts a key to the prefix of an object name, which allows only lower-case letters, digits and `-`.
 fn name_prefix(key: &str) -> String {
     let allowed = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
     let name: String = key.to_ascii_lowercase().chars().take(63).map(allowed).collect();
@@ -224,7 +228,7 @@ mod tests {
             "{named}"
         );
         assert_ne!(named, request_name("rate-limit", 2000, None));
-        // The spec of an object cannot be changed: another reason is another object.
+        // The spec is immutable, so a different reason needs a different object.
         assert_ne!(named, request_name("rate-limit", 1000, Some("launch")));
         assert!(request_name("_DB.Url", 1, None).starts_with("db-url-"));
     }

@@ -1,4 +1,5 @@
-//! The values that a namespace sees, and the request that changes some of its own.
+//! Reads a namespace's effective values, and builds the request that changes its own ones. Used by `compare`, `edit`,
+//! `export`, `import` and `promote`.
 
 use std::collections::BTreeMap;
 
@@ -20,15 +21,15 @@ use crate::value::{RequestArgs, value_field};
 /// The effective values of one namespace.
 pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
-    /// Name of its `ConfigNamespace`, if this Kubernetes namespace has one.
+    /// Name of the `ConfigNamespace`, if this Kubernetes namespace has one for `path`.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
-    /// The nodes that it was read from.
+    /// The connection that the values were read through.
     pub(crate) nodes: NodeConnection,
 }
 
 impl EffectiveView {
-    /// Of the namespace with this object name or path.
+    /// Reads the namespace with this object name or absolute path.
     pub(crate) async fn read(connection: &Connection, name: &str) -> Result<Self, Failure> {
         let location = ConfigLocation::find(connection, name).await?;
         let (path, object) = match location.key {
@@ -50,7 +51,7 @@ impl EffectiveView {
         }
     }
 
-    /// Of the namespace at `path`, without Kubernetes.
+    /// Reads the namespace at `path` without using Kubernetes.
     pub(crate) async fn from_nodes(nodes: &NodeConnection, path: NamespacePath) -> Result<Self, Failure> {
         let values = collect_pages(async |paging| nodes.client.effective(&path, &paging).await).await;
         let values = values.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
@@ -68,12 +69,12 @@ impl EffectiveView {
         self.values.get(key).filter(|live| live.origin == self.path)
     }
 
-    /// The values that it does not inherit.
+    /// Returns the values that are not inherited.
     pub(crate) fn own_values(&self) -> impl Iterator<Item = &EffectiveValueView> {
         self.values.values().filter(|value| value.origin == self.path)
     }
 
-    /// Name of its `ConfigNamespace`, which a request needs.
+    /// Returns the name of the `ConfigNamespace`, which a request needs, or fails if there is none.
     pub(crate) fn object_name(&self) -> Result<&str, Failure> {
         self.object.as_deref().ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
@@ -83,7 +84,8 @@ impl EffectiveView {
         })
     }
 
-    /// One request for `changes`, where no value is a deletion. It is refused if one of the keys has changed since it was read.
+    /// Builds one request for `changes`, where `None` deletes a key. The cluster rejects it if any of the keys has
+    /// changed since this view was read.
     pub(crate) async fn build_request(
         &self,
         connection: &Connection,
@@ -91,7 +93,7 @@ impl EffectiveView {
         request_args: &RequestArgs,
     ) -> Result<PublishRequest, Failure> {
         let object = self.object_name()?;
-        // Only a hint, so a caller who may not list them goes on.
+        // The warning is only a hint, so continue if the caller may not list ConfigSets.
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
             let listed = config_set::desired_values(&set.spec).unwrap_or_default();
@@ -116,7 +118,7 @@ impl EffectiveView {
     }
 }
 
-/// A line to add to a failure, if the `ConfigNamespace` says why it is not ready.
+/// Returns a line to append to an error message if the `ConfigNamespace` is not ready.
 async fn not_ready_note(connection: &Connection, name: &str) -> Option<String> {
     let namespaces = connection.list::<ConfigNamespace>().await.ok()?;
     let status = namespaces

@@ -1,4 +1,4 @@
-//! The warnings of a request, as lines for a terminal.
+//! Formats the warnings of a request for a terminal.
 
 use confman_api::warning::Warning;
 use confman_crds::PublishRequest;
@@ -7,13 +7,13 @@ use confman_translate::text::escape_unprintable;
 use crate::output::print_notice;
 use crate::table::WAITING;
 
-/// The warnings in the status of `object`, a line each.
+/// Returns one line per warning in the status of `object`.
 pub(crate) fn from_object(object: &PublishRequest) -> Vec<String> {
     let warnings = object.status.iter().flat_map(|status| &status.warnings);
     warnings.map(|it| format_line(&it.key, &it.message)).collect()
 }
 
-/// The warnings that a node answered with, a line each.
+/// Returns one line per warning in a node's response.
 pub(crate) fn from_response(warnings: &[Warning]) -> Vec<String> {
     warnings
         .iter()
@@ -25,7 +25,7 @@ fn format_line(key: &str, message: &str) -> String {
     escape_unprintable(&format!("warning: {key}: {message}"))
 }
 
-/// `lines` in colour, for standard output.
+/// Colours and joins `lines`, for standard output.
 pub(crate) fn render(lines: &[String]) -> String {
     let coloured = lines.iter().map(|line| format!("{WAITING}{line}{WAITING:#}\n"));
     coloured.collect::<Vec<_>>().concat()

@@ -1,10 +1,10 @@
-//! What krew and kubectl ask of the plugin.
+//! Tests of the plugin binary that need no cluster: the krew manifest, shell completion and `render`.
 
 use std::process::Command;
 
 use serde_json::Value;
 
-/// <https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest/>
+/// See <https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest/>.
 #[test]
 fn krew_manifest_is_valid() {
     let manifest: Value = serde_yaml::from_str(include_str!("../krew.yaml")).expect("it is YAML");
@@ -26,7 +26,7 @@ fn downloads_do_not_use_api_group_domain() {
     }
 }
 
-/// kubectl runs `kubectl_complete-confman WORD… LAST` and reads a candidate a line, and last what the shell should do.
+/// kubectl runs `kubectl_complete-confman WORD… LAST` and reads one candidate per line, then a directive for the shell.
 #[test]
 fn kubectl_completes_commands_and_options() {
     let directory = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("completion");
@@ -53,7 +53,7 @@ fn kubectl_completes_commands_and_options() {
     assert!(complete(&["status", "-o", "y"]).starts_with("yaml\t"));
 }
 
-/// A manifest for Git is made where there is no Kubernetes.
+/// Manifests for Git are often rendered where no Kubernetes cluster is available.
 #[test]
 fn render_works_without_cluster() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-confman"));

@@ -1,4 +1,4 @@
-//! Options of the admission service.
+//! Command-line options of the admission service.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ pub struct AdmissionArgs {
     /// Name of the webhook's Service, for its serving certificate.
     #[arg(long, env = "CONFMAN_SERVICE", default_value = "confman-admission")]
     pub service: String,
-    /// Further host names for the certificate, where the API server calls by URL.
+    /// Additional host names for the certificate, for an API server that calls the webhook by URL.
     #[arg(long, env = "CONFMAN_WEBHOOK_HOSTS", value_delimiter = ',', hide = true)]
     pub further_hosts: Vec<String>,
     /// Name of the MutatingWebhookConfiguration to inject the CA bundle into.
@@ -34,7 +34,7 @@ pub struct AdmissionArgs {
 }
 
 impl AdmissionArgs {
-    /// Host names in the certificate.
+    /// Returns the DNS names that the serving certificate must cover.
     pub fn hosts(&self) -> Vec<String> {
         let service = format!("{}.{}.svc", self.service, self.namespace);
         let mut hosts = vec![format!("{service}.cluster.local"), service];

@@ -1,4 +1,5 @@
-//! The certificate of the webhook: a CA and a leaf in a Secret, made once, renewed in time, shared by the replicas.
+//! The webhook's serving certificate: a self-signed CA and a leaf, shared by all replicas through a Secret and renewed
+//! before expiry.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -28,13 +29,13 @@ const CA_ENTRY: &str = "ca.crt";
 const CERTIFICATE_ENTRY: &str = "tls.crt";
 const KEY_ENTRY: &str = "tls.key";
 const RENEW_AT_ENTRY: &str = "renew-at";
-/// The leaf lives for a year; it is made again while a third of that is left.
+/// The leaf is valid for a year, and is renewed when about a third of that remains.
 const CERTIFICATE_TTL: Duration = Duration::from_hours(24 * 365);
 const RENEW_BEFORE_EXPIRY: Duration = Duration::from_hours(24 * 125);
-/// Time in which the API server hears of a new CA, before a certificate of it is shown.
+/// Time for the API server to pick up a new CA bundle before a certificate issued by that CA is served.
 const CA_PROPAGATION_DELAY: Duration = Duration::from_secs(5);
 
-/// What the service shows in the handshake. Cheap to clone; a renewed one is shown from then on.
+/// The webhook's TLS certificate. Clones share state, so all of them serve a renewed certificate.
 #[derive(Clone)]
 pub struct ServingCertificate {
     current: Arc<RwLock<LoadedCertificate>>,
@@ -48,15 +49,17 @@ struct LoadedCertificate {
 }
 
 impl ServingCertificate {
-    /// The certificate in the Secret; makes it when there is none, or when it is due.
+    /// Loads the certificate from its Secret, first issuing one if it is missing or due for renewal.
     pub async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
         Ok(Self {
             current: Arc::new(RwLock::new(LoadedCertificate::ensure(client, args).await?)),
         })
     }
 
-    /// Makes it again if it is due, and reads the CA of callers again. What the Secret holds is shown once the API server trusts it, and it
-    /// trusts the certificate before as long: another replica may still show that.
+    /// Renews the certificate if it is due, and reloads the client CA.
+    ///
+    /// A new certificate is served only after the API server has had time to trust its CA. The previous CA stays in the
+    /// bundle, because another replica may still serve the old certificate.
     pub async fn renew(&self, client: &Client, args: &AdmissionArgs) -> anyhow::Result<()> {
         let fresh = LoadedCertificate::ensure(client, args).await?;
         webhook_configuration::inject_ca_bundle(client, &args.webhook_configuration, fresh.ca_pem.clone()).await?;
@@ -67,22 +70,21 @@ impl ServingCertificate {
         Ok(())
     }
 
-    /// Its CA and the one before, PEM.
+    /// Returns the current CA followed by the previous one, in PEM.
     pub fn ca_pem(&self) -> String {
         self.current.read().ca_pem.clone()
     }
 
-    /// When it ends.
     pub fn expires_at(&self) -> Timestamp {
         self.current.read().expires_at
     }
 
-    /// Whether the API server is known by a client certificate.
+    /// Whether the API server must authenticate with a client certificate.
     pub(super) fn has_client_ca(&self) -> bool {
         self.current.read().has_client_ca
     }
 
-    /// Accepts TLS with the current certificate.
+    /// Returns a TLS acceptor that serves the current certificate.
     pub fn acceptor(&self) -> TlsAcceptor {
         self.current.read().acceptor.clone()
     }
@@ -121,14 +123,14 @@ impl LoadedCertificate {
     }
 }
 
-/// Accepts no certificate, or one of the CA in `file`.
+/// Builds a verifier that accepts either no client certificate or one issued by the CA in `file`.
 fn client_verifier(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dyn ClientCertVerifier>> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(file)? {
         roots.add(certificate?)?;
     }
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider));
-    // The operator has no certificate; the route of reviews demands one.
+    // The operator connects without a certificate, so only the `/review` route requires one.
     Ok(verifier.allow_unauthenticated().build()?)
 }
 
@@ -145,7 +147,7 @@ async fn ensure_secret(client: &Client, namespace: &str, hosts: &[String]) -> an
     let written = secret::write(&api, SECRET_NAME, found, data).await;
     match written.context("write the Secret")? {
         Some(secret) => Ok(secret),
-        // Another replica was quicker; its certificate is as good.
+        // Another replica wrote the Secret first; use its certificate.
         None => Ok(api.get(SECRET_NAME).await?),
     }
 }
@@ -158,7 +160,7 @@ fn renew_at(secret: &Secret) -> Option<Timestamp> {
     secret::text(secret, RENEW_AT_ENTRY)?.parse().ok()
 }
 
-/// Behind the new CA stands the first of `before`.
+/// Issues a new CA and leaf as Secret data. The CA bundle also keeps the first certificate of `previous_ca`.
 fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Result<[(String, ByteString); 4]> {
     let authority = Authority::new("confman admission")?;
     let leaf = authority.issue_leaf("confman-admission", hosts, None, CERTIFICATE_TTL)?;
@@ -175,7 +177,7 @@ fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Res
     ])
 }
 
-/// The first certificate of a PEM text.
+/// Returns the first certificate of a PEM bundle, or `""` if there is none.
 fn first_certificate(pem: &str) -> &str {
     const END: &str = "-----END CERTIFICATE-----\n";
     pem.find(END).map_or("", |at| &pem[..at + END.len()])

@@ -1,5 +1,5 @@
-//! A second opinion on the time. Stamp keys end by the clock, and a key that was dropped cannot be had again: a replica whose clock is
-//! months ahead would leave none that a cluster knows.
+//! Checks the local clock against the API server's before stamp keys are rotated. Keys expire by the clock and dropping
+//! one is irreversible, so a replica that is months ahead would discard every key that the clusters know.
 
 use anyhow::Context as _;
 use http::header::DATE;
@@ -8,10 +8,10 @@ use jiff::{SignedDuration, Timestamp};
 use kube::Client;
 use kube::client::Body;
 
-/// Far more than an answer takes, and far less than the day that keys leave for clocks that differ.
+/// Far above the latency of a request, and far below the one day of skew that key lifetimes allow for.
 const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(1);
 
-/// Fails unless the API server agrees with `own`, by the `Date` of an answer (RFC 9110, section 6.6.1).
+/// Fails if `local` is too far from the `Date` header of an API server response (RFC 9110, section 6.6.1).
 pub(super) async fn check_against_api_server(client: &Client, local: Timestamp) -> anyhow::Result<()> {
     let request = http::Request::get("/version").body(Body::empty())?;
     let response = client.send(request).await.context("ask the API server for the time")?;

@@ -1,4 +1,5 @@
-//! Stamps who asked for the governance fields of a `ConfigNamespace`, and who agrees where they get looser.
+//! Admission for `ConfigNamespace`: stamps the author of its governance fields, and reviews of changes that loosen
+//! them.
 
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
@@ -8,7 +9,7 @@ use super::review::{AdmissionRequest, AdmissionResult, parse, require_object, va
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Somebody writes a namespace: stamps the governance fields if they are new, and keeps the stamp if they are not.
+/// Handles a create or update: stamps the governance fields if they changed, and otherwise keeps the stored stamp.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
@@ -20,7 +21,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         .cluster(&request.namespace, &new.spec.cluster_ref)
         .await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
-    // The digest leaves plain stages out, so only a new stamp tells who changed them.
+    // The digest does not cover plain rollout stages, so only a new stamp records who changed them.
     let safeguards = |namespace: &ConfigNamespace| {
         translate::rollout::safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
     };
@@ -41,7 +42,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     governance::stamp_governance(admission, request, write)
 }
 
-/// Warns whoever sets a freeze that is over already. It is admitted: old manifests must still apply.
+/// Warns about a newly set freeze that has already expired. It is not denied, because old manifests must still apply.
 pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let until = |raw| {
         let object: ConfigNamespace = parse(raw).ok()?;
@@ -53,14 +54,14 @@ pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<S
         .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
 }
 
-/// Warns whoever writes a spec whose default undo window is too short for its rollouts.
+/// Warns if the default undo window is too short for the rollouts in the spec.
 pub(super) fn soak_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
     let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;
     translate::rollout::soak_warning(&object.spec)
 }
 
-/// Somebody writes status: stamps each review of looser governance that is new or changed.
+/// Handles a status update: stamps each new or changed review of a governance loosening.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: ConfigNamespace = parse(require_object(request.old_object)?)?;

@@ -1,4 +1,5 @@
-//! Stamps each edit of a `ConfigSet` as the request that it will become, and lets only the request for the last edit go on.
+//! Admission for `ConfigSet`: stamps each edit as the `PublishRequest` that it will become, and lets only the request
+//! for the latest edit proceed.
 
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
@@ -23,7 +24,7 @@ fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet
     Ok((stored, parse(raw)?))
 }
 
-/// Somebody writes a `ConfigSet`: writes `spec.edit`, whatever the caller has put there.
+/// Handles a create or update: sets `spec.edit`, overwriting any value from the caller.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
@@ -74,7 +75,7 @@ async fn stamp_edit(
     })
 }
 
-/// Warns an editor whose request will also undo changes from elsewhere, or ignores `publishAt`.
+/// Warns if an edit will overwrite drifted keys, or if its `publishAt` has already passed.
 pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();
@@ -101,8 +102,8 @@ pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     drifted.into_iter().chain(expired).filter(|_| is_edit()).collect()
 }
 
-/// Refuses a request of a `ConfigSet` unless it is exactly the one for the last stored edit. The operator creates such a request,
-/// so only the `ConfigSet` proves its author.
+/// Denies a request that belongs to a `ConfigSet` unless it exactly matches the latest stored edit. The operator
+/// creates these requests, so only the `ConfigSet` proves who the author is.
 pub(super) async fn check_matches_latest_edit(
     lookup: &Lookup,
     (namespace, name): (&str, &str),

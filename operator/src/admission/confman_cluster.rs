@@ -1,5 +1,5 @@
-//! Stamps who asked for what governs a `ConfmanCluster` as a whole, and who agrees where it gets looser. What it begins with needs
-//! no stamp: whoever makes the object holds the token that the nodes begin with.
+//! Admission for `ConfmanCluster`: stamps the author of cluster-wide governance changes, and reviews of loosenings. The
+//! initial governance needs no stamp, because the object's creator holds the bootstrap token.
 
 use confman_api::ids::NamespacePath;
 use confman_crds::ConfmanCluster;
@@ -12,7 +12,7 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, parse, require_ob
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Removes the stamp that an exported cluster brings along: it names somebody other than the creator.
+/// Handles a create: removes any stamp carried over from an exported cluster, as it does not name the creator.
 pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: PartialObjectMeta<ConfmanCluster> = parse(require_object(request.object)?)?;
     Ok(governance::remove_stamp(&new.metadata))
@@ -27,7 +27,7 @@ pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<Stri
     translate::admins_warning(&governance)
 }
 
-/// Somebody changes a cluster: stamps the governance fields if they are new, and keeps the stamp if they are not.
+/// Handles an update: stamps the governance fields if they changed, and otherwise keeps the stored stamp.
 pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let status = old.status.as_ref();
@@ -40,7 +40,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
                 .as_deref()
                 .or(status.governance_stamp.as_deref())
         }),
-        // By its new groups: or who is in too many could not say which of them count.
+        // Filter by the new group patterns, or a user in too many groups could never narrow them down.
         cluster: TargetCluster {
             group_patterns: TargetCluster::group_patterns(&new),
             ..TargetCluster::from_cluster(&old)?
@@ -52,7 +52,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
     governance::stamp_governance(admission, request, written)
 }
 
-/// Somebody writes status: stamps each review of looser governance that is new or changed.
+/// Handles a status update: stamps each new or changed review of a governance loosening.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let cluster = ClusterSource::Resolved(TargetCluster::from_cluster(&old)?);
@@ -68,7 +68,6 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
     governance::stamp_reviews(admission, request, update).await
 }
 
-/// The cluster as it is stored, and as it would be.
 fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(ConfmanCluster, ConfmanCluster), Denial> {
     let old = parse(require_object(request.old_object)?)?;
     Ok((old, parse(require_object(request.object)?)?))

@@ -1,4 +1,5 @@
-//! What config namespaces and clusters share: the stamp on their governance fields, and those who agree where these get looser.
+//! Admission logic shared by `ConfigNamespace` and `ConfmanCluster`: the governance stamp annotation, and reviews of
+//! changes that loosen governance.
 
 use confman_api::canonical_json::canonical_json;
 use confman_api::digest::Digest;
@@ -15,22 +16,22 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Governance fields that somebody writes.
+/// A create or update of an object that has governance fields.
 pub(super) struct GovernanceWrite<'a> {
-    /// The object as it would be stored.
+    /// Metadata of the incoming object.
     pub(super) new: &'a ObjectMeta,
-    /// The object whose stamp may stay, if there is one.
+    /// Metadata of the stored object, whose stamp may be reused. `None` forces a new stamp.
     pub(super) old: Option<&'a ObjectMeta>,
-    /// The stamp that the cluster goes by, as the operator last saw it.
+    /// Digest of the stamp that the cluster has accepted, as last reported in the status.
     pub(super) active_stamp: Option<&'a str>,
     pub(super) cluster: TargetCluster,
-    /// `/` for a cluster.
+    /// Path of the config namespace; `/` for a cluster.
     pub(super) path: NamespacePath,
-    /// Of the fields.
+    /// Digest of the governance fields.
     pub(super) digest: Digest,
 }
 
-/// Stamps the fields if they are new, and keeps the stamp if they are not.
+/// Returns the patch that sets the stamp annotation: to the stored stamp if it still applies, else to a new one.
 pub(super) fn stamp_governance(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
@@ -62,13 +63,13 @@ pub(super) fn stamp_governance(
     Ok(set_stamp_annotation(write.new, &annotation_text(&stamp)))
 }
 
-/// A stamp as its annotation: members sorted, no whitespace. CEL cannot parse JSON, so the policy `confman-governance-stamp` finds
-/// the author by matching this form.
+/// Serializes a stamp as canonical JSON: sorted members, no whitespace. CEL cannot parse JSON, so the policy
+/// `confman-governance-stamp` finds the author by matching this exact form.
 pub(super) fn annotation_text(stamp: &Signed<GovernanceStatement>) -> String {
     canonical_json(stamp)
 }
 
-/// Removes the annotation, if it is there.
+/// Returns the patch that removes the stamp annotation, if it is present.
 pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<PatchOp> {
     stamp_annotation(new)
         .map(|_| PatchOp::remove(annotation_path()))
@@ -80,7 +81,7 @@ fn annotation_path() -> String {
     format!("/metadata/annotations/{}", GOVERNANCE_STAMP.replace('/', "~1"))
 }
 
-/// Whether a stamp is for this cluster, speaks of these fields and follows the stamp in force.
+/// Whether the stamp in `text` covers this cluster and these fields, and is the active stamp or its direct successor.
 fn is_stamp_reusable(text: &str, write: &GovernanceWrite<'_>, active_stamp: Option<Digest>) -> bool {
     let Ok(signed) = serde_json::from_str::<Signed<GovernanceStatement>>(text) else {
         return false;
@@ -96,7 +97,8 @@ fn stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     annotations.get(GOVERNANCE_STAMP).map(String::as_str)
 }
 
-/// Puts the annotation where it is missing or another: a manifest need not have it, and nobody else may write it.
+/// Returns the patch that sets the annotation to `stamp`. Manifests may omit it, and only admission may choose its
+/// value.
 fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
     if stamp_annotation(new) == Some(stamp) {
         return Vec::new();
@@ -110,31 +112,28 @@ fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
     vec![PatchOp::set(annotation_path(), json!(stamp))]
 }
 
-/// The cluster that an object is about.
+/// How to find the cluster of a reviewed object.
 pub(super) enum ClusterSource<'a> {
-    /// The object names it.
+    /// The object refers to the cluster through `spec.clusterRef`.
     Referenced(&'a ClusterRef),
-    /// The object is it.
+    /// The object is the `ConfmanCluster` itself.
     Resolved(TargetCluster),
 }
 
-/// Reviews of looser governance that somebody writes.
+/// A status update that may add or change reviews of a governance loosening.
 pub(super) struct ReviewUpdate<'a> {
-    /// Plural name of the kind.
+    /// Plural resource name, such as `confignamespaces`.
     pub(super) resource: &'static str,
-    /// The object as it is stored.
+    /// Metadata of the stored object.
     pub(super) object: &'a ObjectMeta,
-    /// Its cluster.
     pub(super) cluster: ClusterSource<'a>,
-    /// What waits for reviews.
+    /// The governance change that is pending review, if any.
     pub(super) pending: Option<&'a PendingGovernance>,
-    /// The reviews that are stored.
     pub(super) old_reviews: &'a [Review],
-    /// The reviews as they would be stored.
     pub(super) new_reviews: &'a [Review],
 }
 
-/// Stamps each review that is new or changed.
+/// Validates and authorizes each new or changed review, and returns the patch that stamps them.
 pub(super) async fn stamp_reviews(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
@@ -163,7 +162,7 @@ pub(super) async fn stamp_reviews(
                 admission.lookup.cluster(&request.namespace, reference).await?,
                 update.object.uid.clone().unwrap_or_default(),
             ),
-            // The nodes know the first object of their cluster, and none that has adopted it.
+            // Nodes know the UID of the cluster's original object, not that of an object that adopted the cluster.
             ClusterSource::Resolved(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
         };
         let statement = ReviewStatement {
@@ -181,7 +180,7 @@ pub(super) async fn stamp_reviews(
     Ok(patch)
 }
 
-/// Refuses early what a node would refuse, in words for the reviewer.
+/// Denies a review that a node would reject, so that the reviewer gets an immediate, clear error.
 fn check_review(
     review: &Review,
     previous: Option<&Review>,
@@ -208,7 +207,7 @@ fn check_review(
     }
 }
 
-/// Refuses a review in somebody else's name, or with a stamp that admission did not write.
+/// Denies a review in another user's name, or with a stamp that admission did not write.
 pub(super) fn check_reviewer(review: &Review, previous: Option<&Review>, user: &UserInfo) -> Result<(), Denial> {
     if review.reviewer != user.username {
         let message = format!(
@@ -229,7 +228,7 @@ pub(super) fn reviewed_digest(review: &Review) -> Result<Digest, Denial> {
         .map_err(|error| Denial::invalid(format!("status.reviews: reviewedDigest: {error}")))
 }
 
-/// Writes `statement` and its MAC into the review at `index`.
+/// Returns the patch that writes `statement` and its MAC into the review at `index`.
 pub(super) fn stamp_review(
     admission: &Admission,
     request: &AdmissionRequest<'_>,

@@ -1,6 +1,8 @@
-//! The stamp keys that are in use, and which of them signs: a rule over their ends and the time, so that every replica comes to
-//! the same. A next key is made long before the last one ends, vouched for by it, and signs only after every cluster has had
-//! weeks to learn it. What has ended stays in the clusters, for who verifies old stamps.
+//! The active stamp keys and their rotation schedule.
+//!
+//! The signing key depends only on expiry times and the clock, so all replicas choose the same one. A successor is
+//! created long before the newest key expires, is vouched for by that key, and signs only after clusters have had weeks
+//! to learn it. Clusters keep expired keys so that old stamps can still be verified.
 
 use anyhow::Context as _;
 use confman_api::base64_bytes;
@@ -11,20 +13,20 @@ use ed25519_dalek::SigningKey;
 use serde::{Deserialize, Serialize};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-/// A day less than a node takes, so that clocks may differ.
+/// Key lifetime: one day less than the maximum that a node accepts, to allow for clock skew.
 const KEY_TTL_MS: i64 = StampKey::MAX_LIFETIME_MS - DAY_MS;
-/// The next key is made when the last one has so long left.
+/// A successor is created when the newest key has this much time left.
 const ROTATE_BEFORE_EXPIRY_MS: i64 = 30 * DAY_MS;
-/// A key signs once clusters have had so long to learn it. The one before has nine days left then, in which what it has signed
-/// is relayed.
+/// Age at which a key starts signing, which gives clusters time to learn it. Its predecessor then has nine days left,
+/// in which the stamps that it signed can still be relayed.
 const ACTIVATION_DELAY_MS: i64 = 21 * DAY_MS;
 
-/// A key with its secret half.
+/// An Ed25519 stamp key, including its private half.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct StampKeyPair {
     pub(super) public: StampKey,
-    /// 32 bytes (RFC 8032).
+    /// The 32-byte private key (RFC 8032).
     #[serde(with = "base64_bytes")]
     seed: Vec<u8>,
 }
@@ -53,12 +55,11 @@ impl StampKeyPair {
         self.remaining_ms(now) <= 0
     }
 
-    /// Signs `statement` with this key.
     pub(super) fn sign<S: Statement>(&self, statement: S) -> anyhow::Result<Signed<S>> {
         Ok(Signed::sign(statement, &self.public.key_id, &self.signing_key()?))
     }
 
-    /// Introduces `next` to a cluster that knows this key.
+    /// Signs a voucher that introduces `next` to a cluster that trusts this key.
     pub(super) fn vouch_for(&self, next: &Self, cluster_id: &ClusterId) -> anyhow::Result<Signed<StampKeyStatement>> {
         self.sign(StampKeyStatement {
             cluster_id: cluster_id.clone(),
@@ -71,7 +72,7 @@ impl StampKeyPair {
     }
 }
 
-/// Every key that has not ended, oldest first.
+/// The unexpired stamp keys, oldest first.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct KeyRing {
@@ -79,8 +80,8 @@ pub(super) struct KeyRing {
 }
 
 impl KeyRing {
-    /// As it should be at `now`: without what has ended, and with a next key where the last one ends within a month. None if it
-    /// is so already.
+    /// Drops expired keys, and adds a successor if the newest key expires within a month. Returns `None` if nothing
+    /// changes.
     pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
         let mut pairs = self.pairs.clone();
         pairs.retain(|pair| !pair.is_expired(now));
@@ -95,19 +96,19 @@ impl KeyRing {
         Ok((!is_same).then_some(Self { pairs }))
     }
 
-    /// The key that signs at `now`, and the next one where there is one.
+    /// Returns the key that signs at `now`, followed by its successor if there is one.
     pub(super) fn current_and_next(&self, now: Timestamp) -> &[StampKeyPair] {
         let is_activated = |pair: &StampKeyPair| KEY_TTL_MS - pair.remaining_ms(now) >= ACTIVATION_DELAY_MS;
         let current = self.pairs.iter().rposition(is_activated).unwrap_or(0);
         self.pairs.get(current..).unwrap_or_default()
     }
 
-    /// When the last key ends; none without one.
+    /// Returns when the newest key expires, or `None` if there are no keys.
     pub(super) fn expires_at(&self) -> Option<Timestamp> {
         self.pairs.last().map(|pair| pair.public.not_after)
     }
 
-    /// What each key says of the next one, to each of `clusters`.
+    /// Returns, for each of `clusters`, every key's voucher for its successor.
     pub(super) fn vouchers(&self, clusters: &[ClusterId]) -> anyhow::Result<Vec<Signed<StampKeyStatement>>> {
         let mut vouchers = Vec::new();
         for (older, newer) in self.pairs.iter().zip(self.pairs.iter().skip(1)) {
@@ -130,7 +131,7 @@ mod tests {
     #[test]
     fn signing_key_is_always_known_weeks_in_advance() {
         let mut ring = KeyRing::default();
-        // What a cluster learns: the first key from bootstrap, each later one by the word of a key that it knows.
+        // The keys that a cluster knows: the first from bootstrap, each later one from a voucher by a known key.
         let mut known: Vec<(String, i64)> = Vec::new();
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
         let mut used = std::collections::BTreeSet::new();

@@ -1,7 +1,7 @@
-//! The contents of the Secret with the stamp keys.
+//! Parses and rotates the contents of the stamp key Secret.
 //!
-//! Admission 0.1 signed for any caller with the keys in `keys.json`. A key that appears there is *exposed*: it is replaced at once,
-//! and clusters are told to retire it. Current keys are in an entry that 0.1 does not read.
+//! Admission 0.1 signed for any caller with the keys in `keys.json`. A key that appears there counts as *exposed*: it
+//! is replaced at once, and clusters are ordered to retire it. Current keys are in an entry that 0.1 does not read.
 
 use std::collections::BTreeMap;
 
@@ -17,18 +17,18 @@ const RING_ENTRY: &str = "signing-keys.json";
 const RETIRED_ENTRY: &str = "earlier-keys.json";
 const EXPOSED_ENTRY: &str = "keys.json";
 
-/// Every key that admission has had.
+/// All current and past stamp keys.
 #[derive(Clone, Default)]
 pub(super) struct StampKeys {
-    /// The keys for new stamps.
+    /// The active keys, which sign new stamps.
     pub(super) ring: KeyRing,
-    /// Expired and exposed keys. A governance stamp stays in force after its key, and nodes recognise it by its signature.
+    /// Expired and exposed keys. Kept because a governance stamp outlives its key, and nodes recognise it by its
+    /// signature.
     retired: Vec<StampKeyPair>,
     exposed: Vec<StampKeyPair>,
 }
 
 impl StampKeys {
-    /// Reads the data of the Secret.
     pub(super) fn parse(data: &BTreeMap<String, ByteString>) -> anyhow::Result<Self> {
         anyhow::ensure!(
             data.contains_key(RING_ENTRY) || data.contains_key(EXPOSED_ENTRY),
@@ -41,7 +41,7 @@ impl StampKeys {
         })
     }
 
-    /// The entries to write over those of the Secret.
+    /// Returns the Secret entries to overwrite; the entry with exposed keys is left untouched.
     pub(super) fn to_secret_entries(&self) -> serde_json::Result<[(String, ByteString); 2]> {
         Ok([
             (RING_ENTRY.to_owned(), ByteString(serde_json::to_vec(&self.ring)?)),
@@ -49,7 +49,7 @@ impl StampKeys {
         ])
     }
 
-    /// The keys as they should be at `now`; none if they are so already.
+    /// Retires expired and exposed keys, and adds a new key if one is due. Returns `None` if nothing changes.
     pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
         let contains =
             |pairs: &[StampKeyPair], pair: &StampKeyPair| pairs.iter().any(|other| other.public == pair.public);
@@ -67,7 +67,7 @@ impl StampKeys {
         Ok((!obsolete.is_empty() || next.retired.len() != self.retired.len()).then_some(next))
     }
 
-    /// The key for new stamps, unless every key has expired.
+    /// Returns the key that signs new stamps, or `None` if every key has expired.
     pub(super) fn current(&self, now: Timestamp) -> Option<&StampKeyPair> {
         let current = self.ring.current_and_next(now).first();
         current.filter(|pair| !pair.is_expired(now))
@@ -78,7 +78,7 @@ impl StampKeys {
         all.find(|pair| pair.public.key_id == key_id)
     }
 
-    /// What lets each of `clusters` get from any unexpired key to the newest, in that order.
+    /// Returns, in registration order, the vouchers that chain each of `clusters` from any unexpired key to the newest.
     pub(super) fn vouchers(
         &self,
         clusters: &[ClusterId],
@@ -94,7 +94,7 @@ impl StampKeys {
         Ok(vouchers)
     }
 
-    /// What tells each of `clusters` to stop accepting the exposed keys.
+    /// Returns signed orders for each of `clusters` to stop accepting the exposed keys.
     pub(super) fn retirements(
         &self,
         clusters: &[ClusterId],
@@ -112,7 +112,7 @@ impl StampKeys {
         self.pending_retirements(clusters, now).map(retire).collect()
     }
 
-    /// Each key that left the ring before it expired, with each cluster.
+    /// Pairs each key that was retired before its expiry with each of `clusters`.
     fn pending_retirements<'a>(
         &'a self,
         clusters: &'a [ClusterId],
@@ -125,7 +125,7 @@ impl StampKeys {
 
 fn parse_entry<T: DeserializeOwned + Default>(data: &BTreeMap<String, ByteString>, name: &str) -> anyhow::Result<T> {
     let parsed = data.get(name).map(|entry| serde_json::from_slice(&entry.0));
-    // The parser's error may quote a key.
+    // Discard the parser's error, which could quote a private key.
     let parsed = parsed.transpose().ok();
     let parsed = parsed.ok_or_else(|| anyhow::anyhow!("Secret {NAME}, entry {name}, is damaged"))?;
     Ok(parsed.unwrap_or_default())

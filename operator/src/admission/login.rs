@@ -1,6 +1,9 @@
-//! Issues [Kubernetes logins](confman_api::login) in two steps. On creation the webhook writes the caller and a MAC, which a policy
-//! compares with the authenticated user. On a status update it signs what is stored. Whoever calls the webhook directly gets at
-//! most a MAC that they cannot store, or the stamp of a key that they do not hold.
+//! Issues [Kubernetes logins](confman_api::login) in two steps.
+//!
+//! 1. On create, the webhook writes the caller and a MAC; a policy compares that with the authenticated user.
+//! 2. On a status update, the webhook signs the stored object.
+//!
+//! Calling the webhook directly yields only a MAC that cannot be stored, or a stamp for a key that the caller lacks.
 
 use std::time::Duration;
 
@@ -21,12 +24,12 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, parse, r
 use super::signer::{now, stamped_user};
 use super::state::Admission;
 
-/// How long after its creation an object is signed. It is deleted afterwards.
+/// How long after its creation a `ConfmanLogin` can be signed. Older objects are deleted.
 const LOGIN_OBJECT_TTL: Duration = Duration::from_mins(1);
-/// Leaves room in a bearer token for base64, the signature and the proof.
+/// Leaves space in a bearer token for the base64 overhead, the signature and the proof.
 const MAX_STATEMENT_BYTES: usize = limits::TOKEN.value * 3 / 4 - 1024;
 
-/// Writes `spec.user`, replacing whatever the caller sent.
+/// Handles a create: sets `spec.user`, overwriting any value from the caller.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let object: ConfmanLogin = parse(require_object(request.object)?)?;
     validate("spec", &object.spec)?;
@@ -60,7 +63,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     Ok(vec![PatchOp::set("/spec/user", json!(user))])
 }
 
-/// Writes the signed login into the status. Of the review it uses only the name of the object.
+/// Handles a status update: writes the signed login into the status. Only the object's name is taken from the admission
+/// request; everything else is read from the API server.
 pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
@@ -102,7 +106,7 @@ pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<
 
 fn parse_public_key(object: &ConfmanLogin) -> Result<Vec<u8>, Denial> {
     let bytes = STANDARD.decode(&object.spec.public_key).unwrap_or_default();
-    // Anybody can sign for a weak key.
+    // Anyone can forge signatures for a weak key.
     let is_valid = VerifyingKey::try_from(bytes.as_slice()).is_ok_and(|key| !key.is_weak());
     let invalid = || Denial::invalid("spec.publicKey: must be an Ed25519 public key, 32 bytes in base64");
     is_valid.then_some(bytes).ok_or_else(invalid)
@@ -112,7 +116,7 @@ fn is_expired(created_millis: i64) -> bool {
     u128::try_from(now().as_millis().saturating_sub(created_millis)).is_ok_and(|age| age > LOGIN_OBJECT_TTL.as_millis())
 }
 
-/// Deletes used and abandoned objects until `stop`.
+/// Periodically deletes expired `ConfmanLogin` objects, used or not, until `stop` is cancelled.
 pub(super) async fn run_cleanup(client: Client, stop: CancellationToken) {
     while stop
         .run_until_cancelled(tokio::time::sleep(LOGIN_OBJECT_TTL))
@@ -141,7 +145,7 @@ async fn delete_expired(client: &Client) -> kube::Result<()> {
             let api = Api::<ConfmanLogin>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
             match api.delete(&object.name_any(), &DeleteParams::default()).await {
                 Ok(_) => {}
-                // The other replica was faster.
+                // Another replica already deleted it.
                 Err(kube::Error::Api(status)) if status.code == 404 => {}
                 Err(error) => tracing::warn!(%error, name = object.name_any(), "a ConfmanLogin could not be deleted"),
             }

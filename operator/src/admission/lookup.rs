@@ -1,4 +1,4 @@
-//! Reads what a review refers to: the cluster of a config namespace, and whether somebody may approve there.
+//! API server lookups for the admission handlers: referenced objects, the target cluster, and RBAC access checks.
 
 use std::fmt::Debug;
 
@@ -16,21 +16,19 @@ use serde::de::DeserializeOwned;
 use super::review::{AdmissionRequest, Denial, UserInfo};
 use crate::names::{cluster_id, cluster_version};
 
-/// The cluster whose nodes a stamp is for.
+/// The cluster that a stamp is issued for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TargetCluster {
-    /// Its id.
     pub id: ClusterId,
-    /// Its object, as Kubernetes namespace and name.
+    /// Kubernetes namespace and name of the `ConfmanCluster`.
     pub namespaced_name: (String, String),
-    /// Patterns of the groups that its stamps carry; none: all but those of Kubernetes itself.
+    /// Glob patterns of the groups to include in stamps. If empty, all groups but `system:*` are included.
     pub group_patterns: Vec<String>,
-    /// Its cluster version; 1 until its status has one.
+    /// The cluster version; 1 until the status reports one.
     pub version: u16,
 }
 
 impl TargetCluster {
-    /// `cluster`, as it is now.
     pub fn from_cluster(cluster: &ConfmanCluster) -> Result<Self, Denial> {
         let id = ClusterId::parse(&cluster_id(cluster));
         Ok(Self {
@@ -41,7 +39,7 @@ impl TargetCluster {
         })
     }
 
-    /// What `cluster` says of groups.
+    /// Returns `spec.identity.groups` of `cluster`.
     pub fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
         identity.map(|identity| identity.groups.clone()).unwrap_or_default()
@@ -49,8 +47,8 @@ impl TargetCluster {
 }
 
 impl AdmissionRequest<'_> {
-    /// The cluster that was looked up. A dry run may name one that comes later: Flux and `kubectl diff` try a whole folder before
-    /// anything of it is stored. The stamp is no real one then either.
+    /// Passes `found` through, but substitutes a placeholder for a missing cluster on a dry run, whose stamp is fake
+    /// anyway. Flux and `kubectl diff` dry-run a whole directory before any of its objects is stored.
     pub(super) fn cluster_or_placeholder(&self, found: Result<TargetCluster, Denial>) -> Result<TargetCluster, Denial> {
         match found {
             Err(missing) if self.dry_run && missing.is_conflict() => Ok(TargetCluster {
@@ -64,20 +62,19 @@ impl AdmissionRequest<'_> {
     }
 }
 
-/// Reads from the API server, live: a stamp is never made from a stale cache. Names become part of the request path, so
-/// callers validate the spec first.
+/// Reads directly from the API server, so that a stamp is never based on a stale cache. Names become part of the
+/// request path, so callers must validate the spec first.
 #[derive(Clone)]
 pub struct Lookup {
     client: Client,
 }
 
 impl Lookup {
-    /// Reads with `client`.
     pub fn new(client: Client) -> Self {
         Self { client }
     }
 
-    /// A stored object, if there is one. The names may come from any caller.
+    /// Gets an object, or `None` if it is missing or unparsable. Safe to call with untrusted names.
     pub async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
@@ -87,19 +84,19 @@ impl Lookup {
         }
         let api = Api::<K>::namespaced(self.client.clone(), kubernetes_namespace);
         match api.get_opt(name).await {
-            // The webhook admits nothing that cannot be parsed.
+            // The webhook never admits an unparsable object, so treat one as missing.
             Err(kube::Error::SerdeError(_)) => Ok(None),
             found => found.map_err(|error| lookup_failed(&error)),
         }
     }
 
-    /// The cluster that the config namespace `kubernetes_namespace/name` belongs to.
+    /// Resolves the cluster of the `ConfigNamespace` `kubernetes_namespace/name`.
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
         let namespace = self.config_namespace(kubernetes_namespace, name).await?;
         self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await
     }
 
-    /// The cluster for a new request with `spec`, unless its config namespace forbids its terms.
+    /// Resolves the cluster for a new publish request. Denies the request if its config namespace forbids its terms.
     pub(super) async fn cluster_for_request(
         &self,
         request: &AdmissionRequest<'_>,
@@ -109,7 +106,7 @@ impl Lookup {
             let namespace = self
                 .config_namespace(&request.namespace, &spec.namespace_ref.name)
                 .await?;
-            // Flux dry-runs a whole commit first, which may also loosen the workflow.
+            // Flux first dry-runs a whole commit, which may also contain the workflow change that allows these terms.
             if !request.dry_run {
                 terms::check_allowed(terms::from_request(spec)?, &namespace)?;
             }
@@ -129,7 +126,7 @@ impl Lookup {
         })
     }
 
-    /// The cluster that an object in `kubernetes_namespace` refers to.
+    /// Resolves `reference`, whose namespace defaults to `kubernetes_namespace`.
     pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<TargetCluster, Denial> {
         let kubernetes_namespace = reference.namespace.as_deref().unwrap_or(kubernetes_namespace);
         let name = &reference.name;
@@ -144,14 +141,14 @@ impl Lookup {
         TargetCluster::from_cluster(&cluster)
     }
 
-    /// Refuses `cluster` if an older `ConfmanCluster` has its id: its pods could replay a login to that one.
+    /// Denies a login if an older `ConfmanCluster` has the same ID: the pods of `cluster` could replay the login there.
     pub(super) async fn check_owns_cluster_id(&self, cluster: &TargetCluster) -> Result<(), Denial> {
         let all = Api::<ConfmanCluster>::all(self.client.clone())
             .list(&ListParams::default())
             .await;
         let mut holders = all.map_err(|error| lookup_failed(&error))?.items;
         holders.retain(|holder| cluster_id(holder) == cluster.id.as_str());
-        // An object that has adopted the id never comes before the one that made it.
+        // An object that adopted the ID always ranks after the object that created it.
         let first = holders.iter().min_by_key(|holder| {
             let created = holder.creation_timestamp().map(|time| time.0);
             (holder.spec.adopt_cluster_id.is_some(), created)
@@ -167,7 +164,7 @@ impl Lookup {
         )))
     }
 
-    /// Whether RBAC lets `user` do `verb` to an object of ours: plural name of its kind, Kubernetes namespace and name.
+    /// Asks the API server, with a `SubjectAccessReview`, whether `user` may perform `verb` on a `confman.io` object.
     pub async fn is_authorized(
         &self,
         user: &UserInfo,

@@ -1,4 +1,4 @@
-//! Metrics of the admission service, with bounded labels.
+//! Prometheus metrics of the admission service. All labels have bounded cardinality.
 
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use prometheus_client::registry::{Registry, Unit};
 use super::review::{AdmissionResult, Denial};
 use crate::telemetry::metrics::Exposition;
 
-/// The API server gives up after ten seconds.
+/// Histogram buckets in seconds, up to the API server's webhook timeout of ten seconds.
 const LATENCY_BUCKETS: [f64; 8] = [0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
 enum AdmissionOutcome {
     Allowed,
     Denied,
-    /// The service could not decide.
+    /// An internal error or timeout prevented a decision.
     Failed,
 }
 
@@ -31,10 +31,10 @@ struct ResultLabel {
 
 type LatencyHistograms = Family<ResultLabel, Histogram, fn() -> Histogram>;
 
-/// Every metric. Cheap to clone.
+/// The metrics of the admission service. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    /// What Prometheus reads.
+    /// The registry that the metrics endpoint renders.
     pub exposition: Exposition,
     review_latency: LatencyHistograms,
     sign_latency: LatencyHistograms,
@@ -92,22 +92,22 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// A question was answered.
+    /// Records the outcome and latency of an admission review.
     pub fn record_review(&self, result: &AdmissionResult, elapsed: Duration) {
         observe_latency(&self.review_latency, result, elapsed);
     }
 
-    /// A signing request was answered.
+    /// Records the outcome and latency of a signing request.
     pub(super) fn record_signing<T>(&self, result: &Result<T, Denial>, elapsed: Duration) {
         observe_latency(&self.sign_latency, result, elapsed);
     }
 
-    /// A part of the upkeep failed.
+    /// Counts a failure to reconcile the certificate, the stamp keys or the CA bundle.
     pub(super) fn record_renewal_failure(&self) {
         self.renewal_failures.inc();
     }
 
-    /// When certificate and last stamp key end.
+    /// Sets the expiry times of the serving certificate and of the newest stamp key.
     pub(super) fn set_expiry(&self, certificate: Timestamp, stamp_key: Timestamp) {
         self.certificate_expiry.set(certificate.as_second());
         self.stamp_key_expiry.set(stamp_key.as_second());
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
     use crate::telemetry::metrics::ControllerKind;
 
-    /// Both programs' metrics; one with labels appears with its first event.
+    /// Renders the operator's and admission's metrics, after recording one event so that labelled metrics appear too.
     fn render_all_metrics() -> String {
         let metrics = crate::telemetry::metrics::Metrics::default();
         metrics.record_reconcile(ControllerKind::ConfmanCluster, false, Duration::ZERO);

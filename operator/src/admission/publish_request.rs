@@ -1,4 +1,4 @@
-//! Stamps who made a `PublishRequest`, and each new review in its status.
+//! Admission for `PublishRequest`: validates and stamps the requester on create, and each new review in the status.
 
 use confman_api::internal::Decision;
 use confman_api::publish_request::spec_digest;
@@ -44,7 +44,7 @@ struct RequestObject {
     status: PublishRequestStatus,
 }
 
-/// Somebody makes a request: writes `spec.requestedBy`.
+/// Handles a create: validates the request and sets `spec.requestedBy`.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let raw = require_object(request.object)?;
     check_nesting_depth(raw)?;
@@ -81,7 +81,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     )])
 }
 
-/// What whoever makes a request should know, though it is admitted.
+/// Warns if a new request has a number so large that the API server may have rounded it.
 pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
     const ROUNDING_WARNING: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
                            anybody saw it; give the value as `json` where each digit counts";
@@ -99,7 +99,7 @@ pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
         .collect()
 }
 
-/// Deep JSON is refused before it is parsed.
+/// Denies deeply nested JSON before it is parsed.
 fn check_nesting_depth(raw: &RawValue) -> Result<(), Denial> {
     let object: RawSpec<'_> = serde_json::from_str(raw.get()).map_err(|error| Denial::invalid(error.to_string()))?;
     let spec: RawSpecValue<'_> =
@@ -110,7 +110,7 @@ fn check_nesting_depth(raw: &RawValue) -> Result<(), Denial> {
     check_object_depth(raw)
 }
 
-/// A manifest may name its author, and nobody else; the rest is written here.
+/// A manifest may set `requestedBy.username` only to the caller, and may not carry a stamp of its own.
 fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<(), Denial> {
     let Some(given) = given else {
         return Ok(());
@@ -129,7 +129,7 @@ fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<()
     Ok(())
 }
 
-/// Somebody writes status: stamps each review that is new or changed.
+/// Handles a status update: stamps each new or changed review.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: RequestObject = parse(require_object(request.object)?)?;
     let old: RequestObject = parse(require_object(request.old_object)?)?;
@@ -147,7 +147,7 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
     Ok(patch)
 }
 
-/// Refuses early what a node would refuse, in words for the reviewer.
+/// Denies a review that a node would reject, so that the reviewer gets an immediate, clear error.
 async fn check_review(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
@@ -200,12 +200,12 @@ fn check_separation_of_duties(object: &RequestObject, user: &UserInfo, decision:
                 user.username
             )))
         }
-        // Who has a hand in a change may publish or undo what others have approved.
+        // A requester or contributor may publish or undo a change that others have approved.
         Decision::Withdraw | Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => Ok(()),
     }
 }
 
-/// A review is of exactly the content that the cluster has accepted, and only while it is open or can be undone.
+/// Requires the review to name the digest that the cluster accepted, and the request to be open or still undoable.
 fn check_digest_and_state(object: &RequestObject, review: &Review) -> Result<(), Denial> {
     let Some(digest) = &object.status.digest else {
         return Err(Denial::conflict(

@@ -1,4 +1,5 @@
-//! `AdmissionReview` v1 as this service reads and answers it. Objects stay raw text until their depth is known.
+//! The subset of `AdmissionReview` v1 that the webhook reads and writes. Objects stay raw JSON until their nesting
+//! depth has been checked.
 
 use std::collections::BTreeMap;
 
@@ -11,21 +12,19 @@ use serde_json::{Value, json};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-/// What the API server sends.
+/// The body of a webhook call from the API server.
 #[derive(Debug, Deserialize)]
 pub struct AdmissionReview<'a> {
-    /// The question.
     #[serde(borrow)]
     pub request: AdmissionRequest<'a>,
 }
 
-/// One question.
+/// The `request` of an `AdmissionReview`.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AdmissionRequest<'a> {
-    /// Id of the question; the answer carries it.
+    /// Identifies this request; the response must repeat it.
     pub uid: String,
-    /// Which resource.
     pub resource: Resource,
     /// `status`, or empty for the object itself.
     #[serde(default)]
@@ -36,51 +35,43 @@ pub struct AdmissionRequest<'a> {
     /// Name of the object; empty with `generateName`.
     #[serde(default)]
     pub name: String,
-    /// What is done to it.
     pub operation: Operation,
-    /// Who asks.
     pub user_info: UserInfo,
-    /// The object as it would be stored.
+    /// The incoming object.
     #[serde(borrow, default)]
     pub object: Option<&'a RawValue>,
-    /// The object as it is stored.
+    /// The currently stored object; `None` on create.
     #[serde(borrow, default)]
     pub old_object: Option<&'a RawValue>,
-    /// Nothing will be stored; nothing is signed.
+    /// If true, nothing will be stored, so nothing is signed.
     #[serde(default)]
     pub dry_run: bool,
 }
 
-/// Which resource.
 #[derive(Debug, Deserialize)]
 pub struct Resource {
     /// Plural name, such as `publishrequests`.
     pub resource: String,
 }
 
-/// Who asks, as the API server authenticated them.
+/// The caller, as authenticated by the API server.
 #[derive(Clone, Debug, Default, Deserialize)]
 pub struct UserInfo {
-    /// User name.
     #[serde(default)]
     pub username: String,
-    /// User id.
     #[serde(default)]
     pub uid: Option<String>,
-    /// Groups.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// What else the authenticator knows; the authorizers of cloud providers decide by it.
+    /// Extra attributes from the authenticator. The authorizers of cloud providers depend on them.
     #[serde(default)]
     pub extra: Option<BTreeMap<String, Vec<String>>>,
 }
 
-/// Status of what [`Denial::conflict`] refuses.
 const CONFLICT_CODE: u16 = 409;
-/// Status of what [`Denial::internal`] refuses.
 const INTERNAL_ERROR_CODE: u16 = 500;
 
-/// Why a request is refused, in words for the person who made it.
+/// The denial of an admission or signing request, with a message for the user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Denial {
     code: u16,
@@ -93,27 +84,27 @@ impl Denial {
         Self { code, reason, message }
     }
 
-    /// The person has not the right.
+    /// The user lacks permission (403).
     pub fn forbidden(message: impl Into<String>) -> Self {
         Self::new(403, "Forbidden", message.into())
     }
 
-    /// The object is wrong.
+    /// The object is invalid (422).
     pub fn invalid(message: impl Into<String>) -> Self {
         Self::new(422, "Invalid", message.into())
     }
 
-    /// Something that this needs is not there yet; trying again later helps.
+    /// A prerequisite or the current state does not allow the request; a later retry may succeed (409).
     pub fn conflict(message: impl Into<String>) -> Self {
         Self::new(CONFLICT_CODE, "Conflict", message.into())
     }
 
-    /// This service could not decide; trying again helps.
+    /// Admission itself failed; a retry may succeed (500).
     pub fn internal(message: impl Into<String>) -> Self {
         Self::new(INTERNAL_ERROR_CODE, "InternalError", message.into())
     }
 
-    /// Whether it says nothing about the request, but of this service at the moment.
+    /// Whether admission itself failed, as opposed to the request being at fault.
     pub(super) fn is_internal(&self) -> bool {
         self.code == INTERNAL_ERROR_CODE
     }
@@ -126,18 +117,17 @@ impl Denial {
         http::StatusCode::from_u16(self.code).unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR)
     }
 
-    /// What the person reads.
     pub fn message(&self) -> &str {
         &self.message
     }
 }
 
-/// The object or the old object of a request, which must be there.
+/// Unwraps the `object` or `oldObject` of an admission request.
 pub(super) fn require_object(raw: Option<&RawValue>) -> Result<&RawValue, Denial> {
     raw.ok_or_else(|| Denial::internal("the review has no object"))
 }
 
-/// Refuses an object that is too deep to parse, `metadata.managedFields` included.
+/// Denies an object that is nested too deeply to parse, counting `metadata.managedFields`.
 pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
     const MAX_DEPTH: usize = 100;
     match confman_translate::nesting_depth(raw.get().as_bytes()) {
@@ -148,23 +138,23 @@ pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
     }
 }
 
-/// Reads an object; what has the wrong type is named with its field.
+/// Deserializes an object. The denial names the field that has the wrong type.
 pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     let mut text = serde_json::Deserializer::from_str(raw.get());
     serde_path_to_error::deserialize(&mut text).map_err(|error| {
         let (field, cause) = (error.path().to_string(), error.into_inner().to_string());
-        // Line and column are those of the API server's text, not of the person's.
+        // Drop the line and column: they refer to the API server's JSON, not to the user's manifest.
         let cause = cause.split(" at line ").next().unwrap_or_default();
         Denial::invalid(format!("{field}: {cause}"))
     })
 }
 
-/// Refuses `value`, which is at `field` of the object, if it breaks a limit of its type.
+/// Runs the `garde` rules of `value`. `field` is the path of the value in the object, for the error message.
 pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denial> {
     confman_crds::validate(field, value).map_err(Denial::invalid)
 }
 
-/// One operation of a JSON patch (RFC 6902): adds `value` at `path`, or replaces what is there.
+/// One `add` or `remove` operation of a JSON patch (RFC 6902).
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct PatchOp {
     op: &'static str,
@@ -173,7 +163,7 @@ pub struct PatchOp {
 }
 
 impl PatchOp {
-    /// Puts `value` at the JSON pointer `path`.
+    /// Sets the JSON pointer `path` to `value`, replacing any existing value.
     pub fn set(path: impl Into<String>, value: Value) -> Self {
         Self {
             op: "add",
@@ -182,7 +172,7 @@ impl PatchOp {
         }
     }
 
-    /// Removes what is at the JSON pointer `path` instead.
+    /// Removes the value at the JSON pointer `path`.
     pub(super) fn remove(path: String) -> Self {
         Self {
             op: "remove",
@@ -192,10 +182,10 @@ impl PatchOp {
     }
 }
 
-/// What comes of a review: additions to the object, or a refusal.
+/// The result of an admission handler: a JSON patch for the admitted object, or a denial.
 pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
-/// The answer as the API server reads it. `kubectl` shows `warnings` to whoever made the object.
+/// Builds the `AdmissionReview` response. `kubectl` prints `warnings` to the user.
 pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&str]) -> Value {
     let response = match result {
         Ok(patch) if patch.is_empty() => json!({"uid": uid, "allowed": true, "warnings": warnings}),

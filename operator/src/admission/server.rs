@@ -1,4 +1,5 @@
-//! HTTPS for the API server, which sends reviews, and for the operator, which asks for signatures. Everything is bounded.
+//! The HTTPS server of admission: `/review` for the API server and `/sign` for the operator. Body sizes, connection
+//! counts and durations are all bounded.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,30 +25,29 @@ use super::state::Admission;
 use super::{ServingCertificate, config_namespace, config_set, confman_cluster, login, publish_request, stored};
 use crate::signing_api::{self, SignRequest};
 
-/// A review carries the object twice, with field managers: about 3 MiB each at most.
+/// An admission review contains the old and the new object, each up to about 3 MiB with `managedFields`.
 const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;
 const MAX_SIGN_BODY_BYTES: usize = 4096;
 const MAX_CONNECTIONS: u16 = 512;
-/// Out of descriptors, most probably: others end meanwhile.
+/// Delay after a failed `accept`, most likely for lack of file descriptors, so that other connections can close.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The API server waits 10 s at most; it should read our words, not its own about a timeout.
+/// Below the API server's 10 s limit, so that the user sees admission's error rather than a generic timeout.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// After the signal kube-proxy still sends new connections here for a moment.
+/// How long to keep accepting after the stop signal, because kube-proxy briefly still routes connections here.
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
-/// A peer that does not answer a ping within this is gone.
+/// Interval between HTTP/2 keep-alive pings, and also the timeout for the reply.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(20);
 const MAX_STREAMS: u32 = 64;
 
-/// How long a connection may last.
 #[derive(Clone, Copy)]
 struct ConnectionLimits {
-    /// Without a question.
+    /// A connection without requests is closed after this long.
     idle_timeout: Duration,
-    /// In all; the API server opens another one.
+    /// Any connection is closed at this age; the API server then opens a new one.
     max_age: Duration,
-    /// Once it is told to end.
+    /// Time for in-flight requests to finish once the connection is closing.
     grace_period: Duration,
 }
 
@@ -57,7 +57,7 @@ const CONNECTION_LIMITS: ConnectionLimits = ConnectionLimits {
     grace_period: Duration::from_secs(10),
 };
 
-/// Serves until `stop`, and a little longer: who is still sent here is answered, and every question that was begun.
+/// Serves until `stop` is cancelled, then briefly keeps accepting connections and drains in-flight requests.
 pub async fn serve(
     listener: TcpListener,
     certificate: ServingCertificate,
@@ -110,12 +110,12 @@ async fn accept_connections(
             }
         };
         let Ok(permit) = Arc::clone(connections).try_acquire_owned() else {
-            // Too many connections: the API server tries again, and reaches the other replica perhaps.
+            // Too many connections: drop this one. The API server retries, possibly on another replica.
             continue;
         };
         let (acceptor, router, closing) = (certificate.acceptor(), router.clone(), closing.clone());
         let has_client_ca = certificate.has_client_ca();
-        // Without this a small answer can wait 40 ms for an acknowledgement; failing to set it costs only that.
+        // Nagle's algorithm can delay a small response by 40 ms. That is the only cost if this call fails.
         let _ = stream.set_nodelay(true);
         tokio::spawn(async move {
             match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
@@ -169,7 +169,7 @@ where
     }
 }
 
-/// Ends when nothing was asked for `limit`.
+/// Completes once no request has been in flight for `limit`.
 async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, limit: Duration) {
     loop {
         let is_busy = *in_flight.borrow_and_update() > 0;
@@ -183,7 +183,7 @@ async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, limit: Duration)
     }
 }
 
-/// One question that is being read or answered.
+/// Decrements the connection's count of in-flight requests when dropped.
 struct InFlightGuard(watch::Sender<usize>);
 
 impl Drop for InFlightGuard {
@@ -192,7 +192,7 @@ impl Drop for InFlightGuard {
     }
 }
 
-/// Counts the question while it is open, and bounds how long its bytes may take.
+/// Middleware that counts a request as in flight, and limits its duration, including reading the body.
 async fn track_request(in_flight: watch::Sender<usize>, request: axum::extract::Request, next: Next) -> Response {
     in_flight.send_modify(|count| *count += 1);
     let _guard = InFlightGuard(in_flight);
@@ -200,7 +200,7 @@ async fn track_request(in_flight: watch::Sender<usize>, request: axum::extract::
     response.unwrap_or_else(|_| StatusCode::REQUEST_TIMEOUT.into_response())
 }
 
-/// Whether the peer of a connection has the API server's client certificate, or needs none.
+/// Whether the peer may call `/review`: it presented the API server's client certificate, or none is required.
 #[derive(Clone, Copy)]
 struct ReviewAccess(bool);
 

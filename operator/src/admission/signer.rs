@@ -1,5 +1,5 @@
-//! Signs stamps. The keys are made once, shared by the replicas through a Secret that nobody else reads, and followed by others
-//! before they end.
+//! Creates and verifies the MACs and signatures of stamps. The replicas share the keys through a Secret that only
+//! admission reads, and rotate them before they expire. The public keys are published in a `ConfigMap`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,16 +25,16 @@ use crate::names::{FIELD_MANAGER, cluster_id};
 use crate::secret;
 use crate::stamp_keys::{NAME, PUBLIC_ENTRY, RETIREMENTS_ENTRY, VOUCHERS_ENTRY};
 
-/// Stands where a signature would, on a dry run.
+/// Placeholder signature for dry runs.
 const DRY_RUN_SIGNATURE: &[u8] = b"dry-run";
 
-/// Makes and verifies MACs, and signs statements.
+/// Holds the stamp keys; creates and verifies MACs, and signs statements.
 pub struct Signer {
     keys: RwLock<StampKeys>,
 }
 
 impl Signer {
-    /// The keys in the Secret; makes what is missing. Two replicas that begin together end with the same.
+    /// Loads the keys from their Secret, creating or rotating them as needed. Concurrent replicas get the same keys.
     pub async fn ensure(client: &Client, namespace: &str) -> anyhow::Result<Self> {
         let keys = ensure_keys(client, namespace).await?;
         publish_public_keys(client, namespace, &keys).await?;
@@ -43,32 +43,32 @@ impl Signer {
         })
     }
 
-    /// Takes the keys from the Secret again, makes the next one when it is time, and publishes them.
+    /// Reloads the keys from their Secret, rotates them if due, and publishes the public keys.
     pub async fn renew(&self, client: &Client, namespace: &str) -> anyhow::Result<()> {
         let fresh = Self::ensure(client, namespace).await?;
         *self.keys.write() = fresh.keys.into_inner();
         Ok(())
     }
 
-    /// Id of the key in use; empty without one.
+    /// Returns the ID of the signing key, or an empty string if every key has expired.
     pub fn current_key_id(&self) -> String {
         let keys = self.keys.read();
         let current = keys.current(now());
         current.map(|pair| pair.public.key_id.clone()).unwrap_or_default()
     }
 
-    /// When the last key ends: by then nobody's name can be signed, unless another one is made.
+    /// Returns when the newest key expires. Nothing can be signed after that unless a new key is created.
     pub fn expires_at(&self) -> jiff::Timestamp {
         let end = self.keys.read().ring.expires_at();
         let end = end.and_then(|end| jiff::Timestamp::from_millisecond(end.as_millis()).ok());
         end.unwrap_or_default()
     }
 
-    /// Signs `statement` with the current key, except on a dry run. Nodes trust the result, so the statement must come from a
-    /// stored object, never from the webhook's caller.
+    /// Signs `statement` with the current key, except on a dry run. Nodes trust the result, so the statement must come
+    /// from a stored object, never from the webhook's caller.
     ///
     /// # Errors
-    /// When every key has ended, which takes a month in which none could be made: no node would take the stamp.
+    /// If every key has expired, which means that rotation has failed for a month. No node would accept the stamp.
     pub fn sign<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let keys = self.keys.read();
         let Some(pair) = keys.current(now()) else {
@@ -87,15 +87,15 @@ impl Signer {
         pair.sign(statement).map_err(|error| key_error(&error))
     }
 
-    /// `statement` with a MAC in place of a signature: what the webhook writes. It proves that the webhook has seen the statement,
-    /// and is worthless to nodes.
+    /// Returns `statement` with a MAC in place of a signature, as the webhook writes it into objects. The MAC proves
+    /// that the webhook saw the statement; nodes do not accept it.
     pub fn mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let signed = self.sign(statement, dry_run)?;
         Ok(if dry_run { signed } else { with_mac(signed) })
     }
 
-    /// Verifies the MAC of a stored stamp, or the signature that release 0.1 stored, and gives the stamp signed by the key that it
-    /// names. That key may have expired.
+    /// Verifies the MAC of a stored stamp (or the signature that release 0.1 stored), and returns the stamp signed by
+    /// the key that it names. That key may have expired.
     pub fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denial> {
         let (expected, key_id) = (signed_digest(&stored), &stored.key_id);
         let keys = self.keys.read();
@@ -110,7 +110,8 @@ impl Signer {
         ))
     }
 
-    /// Signs a verified stamp again with the current key, because clusters may have retired its own. An expired stamp stays expired.
+    /// Re-signs a verified stamp with the current key, since clusters may have retired the original key. A stamp whose
+    /// key has expired is returned unchanged.
     pub(super) fn sign_with_current_key<S: Statement>(&self, verified: Signed<S>) -> Result<Signed<S>, Denial> {
         let is_expired = self
             .keys
@@ -123,7 +124,7 @@ impl Signer {
         self.sign(verified.statement, false)
     }
 
-    /// What introduces the current keys to a cluster.
+    /// Returns the vouchers that introduce the current keys to a cluster.
     pub(super) fn vouchers(&self, cluster_id: &ClusterId) -> Result<Vec<Signed<StampKeyStatement>>, Denial> {
         let vouchers = self.keys.read().vouchers(std::slice::from_ref(cluster_id), now());
         vouchers.map_err(|error| key_error(&error))
@@ -134,7 +135,7 @@ fn key_error(error: &anyhow::Error) -> Denial {
     Denial::internal(format!("{error:#}"))
 }
 
-/// The keys as they should be now, read from the Secret and written where they were not so.
+/// Reads the keys from the Secret, rotates them if due, and writes back any change.
 async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<StampKeys> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
     let found = api.get_opt(NAME).await.context("read the Secret")?;
@@ -149,14 +150,15 @@ async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<StampKe
     data.extend(renewed.to_secret_entries()?);
     let written = secret::write(&api, NAME, found, data).await;
     if written.context("write the Secret")?.is_none() {
-        // Of two replicas one writes, and the other takes what that one has made.
+        // Another replica wrote the Secret first; use its keys.
         return StampKeys::parse(&api.get(NAME).await?.data.unwrap_or_default());
     }
     tracing::info!("a stamp key was created or has expired");
     Ok(renewed)
 }
 
-/// Writes the public halves where the operator finds them, and what they say of each other for the clusters that are there.
+/// Writes the public keys, and the vouchers and retirement orders for every cluster, to the `ConfigMap` that the
+/// operator reads.
 async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys) -> anyhow::Result<()> {
     let clusters = Api::<ConfmanCluster>::all(client.clone())
         .list(&ListParams::default())
@@ -195,12 +197,12 @@ async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys)
     Ok(())
 }
 
-/// A user as a stamp for `cluster` carries it: with the groups that count there, sorted.
+/// Converts `user` for a stamp, keeping only the groups that match the cluster's patterns, sorted.
 pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<StampedUser, Denial> {
     let patterns = &cluster.group_patterns;
     let is_relevant = |group: &&String| {
         let group_subject = Principal::group(group);
-        // Such as one with a very long name: no role can be given to it, so it gives no right.
+        // A group that cannot be written as a subject, such as one with a very long name, can never hold a role.
         if !group_subject.round_trips() {
             return false;
         }
@@ -227,14 +229,13 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<S
     })
 }
 
-/// Makes a stamp usable once.
+/// Returns a random nonce, which makes a stamp single-use.
 pub(super) fn nonce() -> Result<String, Denial> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Denial::internal("admission has no randomness; try again"))?;
     Ok(hex::encode(bytes))
 }
 
-/// Now.
 pub(super) fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }

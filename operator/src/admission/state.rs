@@ -8,22 +8,21 @@ use super::review::Denial;
 use super::signer::Signer;
 use crate::runtime::guards::AdmissionGuards;
 
-/// What every review works with.
+/// The dependencies of every admission handler. Cheap to clone.
 #[derive(Clone)]
 pub struct Admission {
-    /// Signs what people ask for.
     pub signer: Arc<Signer>,
-    /// Reads the objects that a review refers to.
+    /// Reads the objects that an admission request refers to.
     pub lookup: Lookup,
-    /// Counts them.
     pub metrics: Metrics,
-    /// Whether the policies, the webhook and the CRD rules are as installed.
+    /// Whether the admission policies, the webhook and the CRD rules are unaltered.
     pub guards: AdmissionGuards,
 }
 
 impl Admission {
-    /// Fails unless the guards were intact at the last check, and cover `kubernetes_namespace`. Call it before signing anything
-    /// that is stored there: without them, a stored statement proves nothing about its author.
+    /// Fails unless the admission policies, webhook and CRD rules were intact at the last check and cover
+    /// `kubernetes_namespace`. Call this before signing: without them, a stored statement proves nothing about its
+    /// author.
     pub fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
         let violation = self.guards.violation_in(kubernetes_namespace);
         violation.map_or(Ok(()), |violation| Err(Denial::internal(violation)))

@@ -1,5 +1,5 @@
-//! Signs stamps that Kubernetes has stored. Anybody can get a MAC from the webhook, in any name; but the admission policies, which
-//! see the authenticated user, let only that user store it.
+//! Implements `/sign`: reads a stamp from the stored object, verifies its MAC and signs it. Anyone can get a MAC in any
+//! name from the webhook, but the admission policies see the authenticated user and let only that user store it.
 
 use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::internal::Decision;
@@ -16,7 +16,7 @@ use super::state::Admission;
 use crate::names::original_uid;
 use crate::signing_api::{SignRequest, SignResponse};
 
-/// A stored stamp that matches the object that holds it.
+/// A stamp that was read from an object and checked to match that object.
 enum StoredStamp {
     Requester(Signed<RequesterStatement>),
     Review(Signed<ReviewStatement>),
@@ -24,7 +24,7 @@ enum StoredStamp {
 }
 
 impl StoredStamp {
-    /// Whether it brings a request closer to being published.
+    /// Whether the stamp submits, approves or publishes a request.
     fn advances_request(&self) -> bool {
         match self {
             Self::Requester(_) => true,
@@ -34,9 +34,9 @@ impl StoredStamp {
     }
 }
 
-/// Signs the stamp that `request` names.
+/// Finds the stored stamp that `request` identifies, verifies its MAC and signs it.
 pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result<SignResponse, Denial> {
-    // One answer for a missing object and a missing stamp: the caller may have no right to know which it is.
+    // Use the same error for a missing object and a missing stamp, so as not to reveal which objects exist.
     let stamp = find_stamp(admission, request).await?;
     let stamp =
         stamp.ok_or_else(|| Denial::conflict("Kubernetes has not stored this stamp, or it has been replaced"))?;
@@ -58,7 +58,7 @@ pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result
             let stamp = signer.sign_with_current_key(signer.verify_mac(stored)?)?;
             respond(&stamp.statement.cluster_id, stamp.key_id, stamp.signature)
         }
-        // Always by its own key: the next governance stamp names this very signature.
+        // Always sign with the original key, because the next governance stamp refers to this exact signature.
         StoredStamp::Governance(stored) => {
             let stamp = signer.verify_mac(stored)?;
             respond(&stamp.statement.cluster_id, stamp.key_id, stamp.signature)
@@ -133,7 +133,7 @@ fn find_governance_stamp(object: &impl ResourceExt, mac: &[u8]) -> Result<Option
     let Some(stamp) = translate::mac::governance_stamp(annotations).filter(|stamp| stamp.signature == mac) else {
         return Ok(None);
     };
-    // In another spelling, the policy may have read another author than the parser does.
+    // In non-canonical JSON, the admission policy may have matched a different author than the parser reads.
     if annotations.get(GOVERNANCE_STAMP) != Some(&annotation_text(&stamp)) {
         return Err(Denial::invalid("the stamp is not in the form that admission writes"));
     }

@@ -1,4 +1,4 @@
-//! Writes the service's own CA into the webhook configuration, so that the API server trusts it.
+//! Injects admission's CA into the `MutatingWebhookConfiguration`, so that the API server trusts the webhook.
 
 use anyhow::Context as _;
 use base64::Engine as _;
@@ -8,7 +8,7 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
 use serde_json::json;
 
-/// Writes `ca_pem` into every webhook of the configuration `name` that has another.
+/// Sets `caBundle` to `ca_pem` on every webhook of the configuration `name` where it differs.
 pub(super) async fn inject_ca_bundle(client: &Client, name: &str, ca_pem: String) -> anyhow::Result<()> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let configuration = api

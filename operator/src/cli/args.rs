@@ -1,4 +1,4 @@
-//! Command line; every option can come from the environment too.
+//! Command-line arguments. Every option can also be set by an environment variable.
 
 use std::io::Write as _;
 
@@ -12,7 +12,7 @@ use crate::runtime::args::{DEFAULT_NODE_IMAGE, RunArgs};
 #[derive(Debug, Parser)]
 #[command(name = "confman-operator", version, about)]
 pub struct Args {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
     /// Node image for new clusters that omit `spec.image`. Existing clusters keep their image.
@@ -21,7 +21,7 @@ pub struct Args {
     pub node_image: String,
 }
 
-/// What the program can do.
+/// The subcommands of `confman-operator`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run the controllers.
@@ -45,7 +45,7 @@ pub struct CheckArgs {
     pub expect_blocked: Option<String>,
 }
 
-/// Prints the definitions for `kubectl apply -f -`.
+/// Prints the CRDs as YAML, for `kubectl apply -f -`.
 pub fn print_crds() -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
     for manifest in confman_crds::manifest::all()? {

@@ -1,4 +1,5 @@
-//! Asks Kubernetes whether what is installed does its work, without leaving anything behind: what `helm test` runs.
+//! `confman-operator check`, which `helm test` runs: verifies that the webhook, the admission policies and the operator
+//! work. It uses only reads and dry runs, so it leaves nothing behind.
 
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
@@ -20,15 +21,15 @@ use crate::error::with_causes;
 use crate::runtime::lease;
 use crate::stamp_keys;
 
-/// An operator that has just ended is replaced within 15 s, and a Service may answer a moment later than its pods do.
+/// Allows for a leader failover (up to 15 s), and for a Service that becomes reachable slightly after its pods.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Something that must be so, and why it is not.
+/// The description of a check and its result.
 pub type CheckResult = (&'static str, Result<(), String>);
 
-/// Looks at everything that is installed in `namespace`, for `patience` each where it is not as it must be; three findings.
+/// Runs the three checks of the installation in `namespace` concurrently, retrying each for up to `timeout`.
 pub async fn check(client: &Client, namespace: &str, timeout: Duration) -> [CheckResult; 3] {
     let before = lease_renew_time(client, namespace).await;
     let checks = (
@@ -54,10 +55,10 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
     }
 }
 
-/// Prints the findings.
+/// Runs the default checks and prints their results.
 ///
 /// # Errors
-/// When one of them is bad.
+/// If a check fails.
 pub async fn run(namespace: &str) -> anyhow::Result<()> {
     let args = CheckArgs {
         namespace: namespace.to_owned(),
@@ -66,15 +67,15 @@ pub async fn run(namespace: &str) -> anyhow::Result<()> {
     run_with(&args).await
 }
 
-/// The same with every option.
+/// Runs the checks that `args` selects and prints their results.
 ///
 /// # Errors
-/// When one of the findings is bad.
+/// If a check fails.
 pub async fn run_with(args: &CheckArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
     let mut results = Vec::from(Box::pin(check(&client, &args.namespace, CHECK_TIMEOUT)).await);
     if let Some(address) = &args.expect_blocked {
-        // A new pod's traffic may pass until the network plugin has caught up.
+        // A new pod's traffic may pass until the network plugin has applied the policy.
         let result = retry_until_ok(CHECK_TIMEOUT, async || check_port_blocked(address).await).await;
         results.push(("the network policy closes admission's port", result));
     }
@@ -87,7 +88,7 @@ pub async fn run_with(args: &CheckArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Network plugins drop or reject what a policy forbids. That admission listens is a finding of its own.
+/// Succeeds if no TCP connection to `address` can be opened. That admission is listening is checked separately.
 async fn check_port_blocked(address: &str) -> Result<(), String> {
     let resolved = tokio::net::lookup_host(address).await;
     for socket in resolved.map_err(|error| format!("resolve {address}: {error}"))? {
@@ -101,7 +102,7 @@ async fn check_port_blocked(address: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// A request without a name: only admission refuses it.
+/// Dry-runs a request without a name, which only the webhook denies.
 async fn check_webhook(client: &Client, namespace: &str) -> Result<(), String> {
     let request = json!({"metadata": {"generateName": "confman-check-"},
         "spec": {"namespaceRef": {"name": "confman-check"}, "key": "check", "operation": "Put", "text": "check"}});
@@ -110,7 +111,7 @@ async fn check_webhook(client: &Client, namespace: &str) -> Result<(), String> {
     if is_from_webhook { Ok(()) } else { Err(denial) }
 }
 
-/// The ConfigMap of public stamp keys may be written by admission only, and this is not admission.
+/// Dry-runs a write of the stamp key `ConfigMap`, which a policy allows only admission to write.
 async fn check_policies(client: &Client, namespace: &str) -> Result<(), String> {
     let keys = json!({"metadata": {"name": stamp_keys::NAME}});
     let denial = expect_denial::<ConfigMap>(client, namespace, keys).await?;
@@ -118,7 +119,7 @@ async fn check_policies(client: &Client, namespace: &str) -> Result<(), String> 
     if is_from_policy { Ok(()) } else { Err(denial) }
 }
 
-/// What the API server says against an object, which it would not store anyway.
+/// Creates `object` as a dry run and returns the API server's denial message. Fails if the object is accepted.
 async fn expect_denial<K>(client: &Client, namespace: &str, object: Value) -> Result<String, String>
 where
     K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
@@ -139,7 +140,7 @@ where
     }
 }
 
-/// Who leads renews the Lease all the time.
+/// Succeeds once the Lease's renewal time differs from `before`, which shows that a leader is running.
 async fn check_leader(client: &Client, namespace: &str, before: &LeaseRenewTime) -> Result<(), String> {
     let now = lease_renew_time(client, namespace).await;
     if now.as_ref().is_ok_and(Option::is_some) && now != *before {
@@ -148,7 +149,7 @@ async fn check_leader(client: &Client, namespace: &str, before: &LeaseRenewTime)
     now.and(Err(format!("nobody renews Lease {namespace}/{}", lease::NAME)))
 }
 
-/// When the Lease was renewed last, if there is one.
+/// When the Lease was last renewed; `None` if there is no Lease.
 type LeaseRenewTime = Result<Option<MicroTime>, String>;
 
 async fn lease_renew_time(client: &Client, namespace: &str) -> LeaseRenewTime {

@@ -1,4 +1,5 @@
-//! `confman-operator run`: waits for its turn, runs the controllers, and hands over cleanly.
+//! `confman-operator run`: acquires the leader lease, runs all controllers and background tasks, and on shutdown drains
+//! them and releases the lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,33 +22,32 @@ use crate::tasks::follow::Triggers;
 use crate::tasks::{follow, sweep};
 use crate::telemetry::server;
 
-/// Time for reconciles to end after a signal. Kubernetes gives a pod 30 s.
+/// Time for running reconciles to finish after a stop signal. Kubernetes kills the pod after 30 s.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs the operator until it is told to stop.
+/// Runs the operator until SIGTERM or SIGINT.
 pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
     let stop = stop_on_signal()?;
     let config = crate::runtime::kube_config::infer().await?;
     run_with_config(config, args, stop).await
 }
 
-/// How a turn at leading ended.
+/// Why a leadership term ended.
 enum TermEnd {
-    /// It was told to stop.
     Shutdown,
-    /// The lease could not be renewed in time, or another one has it.
+    /// The lease could not be renewed in time, or another replica holds it.
     LeaseLost,
 }
 
-/// Runs the operator against the API server of `config` until `stop`.
+/// Runs the operator against the API server of `config` until `stop` is cancelled.
 pub async fn run_with_config(
     config: Config,
     args: impl Into<RunConfig>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
     let args = args.into();
-    // Nothing is remembered of the last turn, as if the process began anew. If it did, Kubernetes would let it wait longer each
-    // time, up to five minutes, and after a slow API server nobody would lead.
+    // After losing the lease, start over with fresh state instead of exiting. Exiting would trigger the kubelet's
+    // restart backoff of up to five minutes, leaving no leader after a period of API server slowness.
     while let TermEnd::LeaseLost = run_term(&config, &args, &stop).await? {
         tracing::warn!("the lease is lost: the API server was too slow, or another operator has it");
         if stop.is_cancelled() {
@@ -84,7 +84,7 @@ async fn run_term(config: &Config, run: &RunConfig, stop: &CancellationToken) ->
     metrics.set_leader(true);
     let term_end = run_as_leader(watch_client, context, &lease, stop).await;
     metrics.set_leader(false);
-    // The next turn listens there again.
+    // Free the port, which the next term binds again.
     server_task.abort();
     let _ = server_task.await;
     Ok(term_end)
@@ -94,7 +94,7 @@ async fn run_as_leader(watch_client: Client, context: Context, lease: &LeaseLock
     let (stop_renewal, lock) = (CancellationToken::new(), lease.clone());
     let _stop_guard = stop_renewal.clone().drop_guard();
     let token = stop_renewal.clone();
-    // A task of its own: however long the controllers take over what they have read, the lease is renewed in time.
+    // Renew in a separate task, so that busy controllers cannot delay the renewal.
     let mut holding = tokio::spawn(async move { lock.hold(&token).await });
     let work = run_controllers(watch_client, context, stop.child_token());
     let drain_deadline = async {
@@ -102,14 +102,14 @@ async fn run_as_leader(watch_client: Client, context: Context, lease: &LeaseLock
         tokio::time::sleep(DRAIN_TIMEOUT).await;
     };
     tokio::select! {
-        // Ends after `stop`, when every reconcile that had begun is done; the lease is renewed until then.
+        // Completes after `stop`, once all running reconciles have finished. The lease is renewed until then.
         () = work => {}
         () = drain_deadline => tracing::warn!("some reconciles did not finish in time; the next leader retries them"),
-        // What goes on here could collide with the next holder: nothing is drained.
+        // Do not drain: running reconciles could conflict with the next leader's.
         _ = &mut holding => return TermEnd::LeaseLost,
     }
     stop_renewal.cancel();
-    // What is being renewed must not come after it was given back.
+    // Wait for any renewal in flight, which must not land after the release.
     let _ = holding.await;
     lease.release().await;
     TermEnd::Shutdown
@@ -156,7 +156,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
             request::run(requests, &watch_client, context.clone(), stop.clone()).boxed(),
         )
     };
-    // A controller that is stopped before it has its first list waits for that list for ever.
+    // A controller that is stopped before its initial list completes would wait for that list forever.
     let stopped_early = async {
         stop.cancelled().await;
         let is_listed = rollout_store.wait_until_ready().now_or_never().is_some();

@@ -1,4 +1,10 @@
-//! `ConfmanCluster`: Services, StatefulSet and Secrets, one bootstrap, and what the nodes say in status.
+//! The `ConfmanCluster` controller: deploys the nodes and manages their lifecycle. Each reconcile has five steps:
+//!
+//! 1. `observe` reads the Secrets, the `StatefulSet`, the pods, the claims and each node's status.
+//! 2. `plan` decides, without I/O, on certificates, bootstrap, scaling, rolling updates and recovery.
+//! 3. `execute` performs the planned steps.
+//! 4. `backup` and `governance` relay on-demand backups and cluster-wide governance to the nodes.
+//! 5. `status` writes the conditions and the membership.
 
 mod backup;
 mod execute;
@@ -32,22 +38,22 @@ use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 4;
-/// Leaders change without an event in Kubernetes.
+/// Polling is needed because a leader change causes no Kubernetes event.
 const READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 const NOT_READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(2);
-/// Nodes come, go or restart without an event in Kubernetes.
+/// Polling is needed because nodes join, leave and catch up without a Kubernetes event.
 const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
-/// Somebody has to do something elsewhere, and nothing tells when they have.
+/// Polling is needed because the fix is usually made in an object that is not watched.
 const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The watch of clusters.
+/// Builds the controller, which watches `ConfmanCluster`s and the `StatefulSet`s that they own.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
     Controller::new(context.watched_api::<ConfmanCluster>(client), watches::config())
         .owns(context.watched_api::<StatefulSet>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Reconciles clusters until `stop`.
+/// Runs the controller until `stop` is cancelled.
 pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
     controller
         .with_config(Config::default().concurrency(CONCURRENCY))
@@ -143,7 +149,10 @@ fn bootstrapped_event(cluster: &ConfmanCluster) -> EventSpec {
     }
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "kube's error policy signature takes owned arguments"
+)]
 fn error_policy(cluster: Arc<ConfmanCluster>, error: &Error, context: Arc<Context>) -> Action {
     let delay = context
         .backoffs

@@ -1,4 +1,4 @@
-//! Projected `ConfigMap`s, for the namespace and rollout controllers: what they should hold, and reading and writing them.
+//! Reads, writes and names projected `ConfigMap`s, for the namespace and rollout controllers.
 
 pub(super) mod plan;
 pub(super) mod source;
@@ -13,33 +13,33 @@ use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
-/// Hex digits of a digest that go into a name.
+/// Number of a digest's hex digits that are used in object names.
 const SHORT_DIGEST_LEN: usize = 12;
-/// A name has at most 253 characters, of which a snapshot's suffix takes 17.
+/// Object names are limited to 253 characters, of which a snapshot's suffix takes 17.
 const MAX_SNAPSHOT_PREFIX_LEN: usize = 236;
 
-/// The first hex digits of `digest`.
+/// Returns the first hex digits of `digest`, without the `sha256:` prefix.
 pub(super) fn short_digest(digest: &str) -> String {
     let hex = digest.trim_start_matches("sha256:");
     hex.chars().take(SHORT_DIGEST_LEN).collect()
 }
 
-/// Name of the `ConfigMap` that keeps a copy of the content with `digest`. The nodes render only what is published now.
+/// Names the `ConfigMap` that keeps a copy of the content with `digest`. Copies are needed because the nodes render
+/// only the currently published values.
 pub(super) fn snapshot_name(projection: &str, digest: &str) -> String {
     let prefix: String = projection.chars().take(MAX_SNAPSHOT_PREFIX_LEN).collect();
     format!("{}-rev-{}", prefix.trim_end_matches('.'), short_digest(digest))
 }
 
-/// Whether `name` is that of a snapshot of `projection`.
 pub(super) fn is_snapshot_name(projection: &str, name: &str) -> bool {
     let digest = name.strip_prefix(&snapshot_name(projection, ""));
     digest.is_some_and(|hex| hex.len() == SHORT_DIGEST_LEN && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// The reasons that [`classify_denial`] gives: RBAC, and a quota or an admission policy.
+/// The condition reasons that [`classify_denial`] returns: for RBAC, and for a quota or an admission policy.
 pub(super) const DENIAL_REASONS: [&str; 2] = ["Forbidden", "WriteDenied"];
 
-/// The cause and the fix, if `error` is that the API server keeps the operator from the `ConfigMap`s of `object`.
+/// Converts an API server denial of `ConfigMap` access into a condition reason and message. Returns other errors as is.
 pub(super) fn classify_denial(
     error: Error,
     object: &ConfigNamespace,
@@ -51,7 +51,7 @@ pub(super) fn classify_denial(
         && matches!(status.code, 400 | 403 | 422)
     {
         let detail = &status.message;
-        // RBAC says: User "…" cannot create resource "configmaps".
+        // An RBAC denial reads: User "…" cannot create resource "configmaps".
         if !detail.contains("\" cannot ") {
             return Ok((denied, format!("a ConfigMap cannot be written: {detail}")));
         }
@@ -65,21 +65,21 @@ pub(super) fn classify_denial(
     Err(error)
 }
 
-/// The `ConfigMap` `name` beside `object`.
+/// Gets the `ConfigMap` `name` in the Kubernetes namespace of `object`.
 pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ConfigMap>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let mut existing = api.get_opt(name).await.map_err(Error::kubernetes("read a ConfigMap"))?;
     if let Some(existing) = &mut existing
         && is_orphan(object, existing, context).await?
     {
-        // Its namespace is gone, and nobody else keeps it.
+        // Its `ConfigNamespace` was deleted, so drop the ownership annotations and let `object` adopt it.
         let annotations = existing.annotations_mut();
         annotations.retain(|name, _| name != PROJECTION_OWNER && name != PROJECTION_DIGEST);
     }
     Ok(existing)
 }
 
-/// Whether `present` is a projection of another namespace that does not exist any more.
+/// Whether `existing` is the projection of another `ConfigNamespace` that has been deleted.
 async fn is_orphan(object: &ConfigNamespace, existing: &ConfigMap, context: &Context) -> Result<bool, Error> {
     let Some(owner) = existing
         .annotations()
@@ -96,7 +96,7 @@ async fn is_orphan(object: &ConfigNamespace, existing: &ConfigMap, context: &Con
     Ok(found.is_none())
 }
 
-/// Does what the plan says.
+/// Executes a planned write, and publishes an Event if it reverts a manual edit.
 pub(super) async fn write(object: &ConfigNamespace, write: ConfigMapWrite, context: &Context) -> Result<(), Error> {
     let api = &context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let params = PostParams {
@@ -109,7 +109,7 @@ pub(super) async fn write(object: &ConfigNamespace, write: ConfigMapWrite, conte
         ConfigMapWrite::Create(map) => drop(api.create(&params, &map).await.map_err(write_error())?),
         ConfigMapWrite::Replace(map, was_edited) => {
             let name = map.name_any();
-            // What is there must go, also what others have added: applying would leave it.
+            // Replace rather than apply, which would keep entries that others have added.
             api.replace(&name, &params, &map).await.map_err(write_error())?;
             if was_edited {
                 context.publish_event(object, edit_reverted_event(&name)).await;
@@ -136,7 +136,7 @@ fn edit_reverted_event(name: &str) -> EventSpec {
     }
 }
 
-/// Deletes the `ConfigMap`s of `object` whose name `is_unused`.
+/// Deletes the projected `ConfigMap`s of `object` whose names satisfy `is_unused`.
 pub(super) async fn delete_unused(
     object: &ConfigNamespace,
     is_unused: impl Fn(&str) -> bool,
@@ -153,7 +153,7 @@ pub(super) async fn delete_unused(
     Ok(())
 }
 
-/// Deletes it, if it is there.
+/// Deletes the `ConfigMap`; succeeds if it does not exist.
 async fn delete(api: &Api<ConfigMap>, name: &str, uid: Option<String>) -> Result<(), Error> {
     let params = DeleteParams {
         preconditions: uid.map(|uid| Preconditions {

@@ -1,4 +1,5 @@
-//! `ConfigSet`: one `PublishRequest` for each edit, and a status that compares the spec with the live values.
+//! The `ConfigSet` controller. It creates one `PublishRequest` for each edit, withdraws the requests of earlier edits,
+//! and reports in the status whether the live values equal the spec. It never republishes on drift.
 
 mod execute;
 mod model;
@@ -28,16 +29,16 @@ use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 4;
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// Objects in one page of a list: each may have 1 MiB of values.
+/// Small, because each listed object may hold 1 MiB of values.
 const LIST_PAGE_SIZE: u32 = 10;
 
-/// The watch of `ConfigSet`s.
+/// Builds the controller, which watches `ConfigSet`s without their values.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Reconciles `ConfigSet`s until `stop`.
+/// Adds watches of requests, `ConfigNamespace`s and sibling sets, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<ConfigSetSummary>,
     client: &Client,
@@ -57,7 +58,7 @@ pub async fn run(
                 && (set.status.is_delivering || is_crash_looping || backoffs.count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
-    // Either of two that list one key reports it.
+    // When two sets list the same key, both must report the conflict.
     let sets = controller.store();
     let siblings =
         move |changed: ConfigSetSummary| watches::object_refs(&sets.state_filter(|set| set.is_sibling_of(&changed)));
@@ -93,7 +94,7 @@ async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Res
     Ok(Action::requeue(RESYNC_INTERVAL))
 }
 
-/// True if it waits for its namespace or cluster.
+/// Returns true if the set is waiting for its `ConfigNamespace` or cluster, and should be retried with backoff.
 async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<bool, Error> {
     let Some((observed, client)) = observe::observe(summary, context).await? else {
         return Ok(false);
@@ -119,7 +120,10 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     Ok(matches!(plan.edit_state, EditState::Wait(..)))
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "kube's error policy signature takes owned arguments"
+)]
 fn error_policy(summary: Arc<ConfigSetSummary>, error: &Error, context: Arc<Context>) -> Action {
     let delay = context
         .backoffs

@@ -1,6 +1,7 @@
-//! The `Delivered` condition and `status.delivery` of requests and `ConfigSet`s, from the status of their `ConfigNamespace`.
+//! Derives the `Delivered` condition and `status.delivery` of requests and `ConfigSet`s from the rollout progress in
+//! their `ConfigNamespace`.
 //!
-//! They cover that namespace's own rollouts and watch. Namespaces that inherit a change report it in their own status.
+//! Only that namespace's own rollouts and watch count. Namespaces that inherit a change report it in their own status.
 
 mod report;
 #[cfg(test)]
@@ -22,7 +23,7 @@ use crate::rollout_phase::last_good_revision;
 use crate::runtime::conditions::{self, DeliveryReason as Reason};
 use crate::runtime::context::Context;
 
-/// The report that a status holds.
+/// Reconstructs the report from a stored `Delivered` condition and workload list.
 fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Option<DeliveryReport> {
     conditions.iter().find_map(|found| {
         Some(DeliveryReport {
@@ -33,7 +34,7 @@ fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Optio
     })
 }
 
-/// Adds the delivery of `request` to `status`, which is the next one of `object`. Its `Ready` stays about the publish.
+/// Adds the delivery of a published request to `status`, the next status of `object`. `Ready` is left unchanged.
 pub(super) async fn add_to_request_status(
     status: &mut PublishRequestStatus,
     (object, request): (&PublishRequest, Option<&PublishRequestView>),
@@ -74,8 +75,8 @@ pub(super) async fn add_to_request_status(
     Ok(())
 }
 
-/// Adds the delivery of the last edit of `set` to `status`, which is its next one. That is its `request`'s, if that has published
-/// it. Values that are live without one are delivered when the namespace's are.
+/// Adds the delivery of the latest edit to `status`, the next status of `set`. It is copied from the request that
+/// published the edit; values that are live without one take the namespace's delivery.
 pub(super) async fn add_to_set_status(
     status: &mut ConfigSetStatus,
     (set, request): (&ConfigSet, Option<&PublishRequest>),
@@ -110,8 +111,8 @@ pub(super) async fn add_to_set_status(
     Ok(())
 }
 
-/// Whether the nodes have a publish that the progress in `status` does not cover yet. Values are live a moment before their
-/// request says so, and before their rollout begins.
+/// Whether the nodes have a publish that the rollout progress in `status` does not cover yet. Values go live shortly
+/// before their request reports it and their rollout begins.
 async fn has_unprocessed_publish(
     path: &NamespacePath,
     status: &ConfigNamespaceStatus,
@@ -131,7 +132,7 @@ async fn has_unprocessed_publish(
     Ok(!is_stopped && !newer.map_err(Error::node("list what was published"))?.is_empty())
 }
 
-/// Puts `report` into the status of a `ConfigSet` that had the conditions `old`.
+/// Writes `report` into a `ConfigSet`'s status, replacing `Ready` with `Stalled` if the rollout failed or is blocked.
 fn apply_report(report: Option<DeliveryReport>, old: &[Condition], status: &mut ConfigSetStatus) {
     let mut desired = Vec::new();
     if let Some(report) = &report {
@@ -146,14 +147,14 @@ fn apply_report(report: Option<DeliveryReport>, old: &[Condition], status: &mut 
     status.delivery = report.map(|report| report.workloads).unwrap_or_default();
 }
 
-/// The final report in the `old` status of a `ConfigSet`, if the `next` one is about the same edit.
+/// Returns the final report from a `ConfigSet`'s `old` status, if `next` still describes the same edit.
 fn final_report_for_same_edit(old: &ConfigSetStatus, next: &ConfigSetStatus) -> Option<DeliveryReport> {
-    // An edit that waits or is refused has no request of its own yet.
+    // Compare the generation too, since a waiting or rejected edit has no request of its own yet.
     let is_same_edit = old.request == next.request && old.observed_generation == next.observed_generation;
     report_from_status(&old.conditions, &old.delivery).filter(|stored| is_same_edit && stored.reason.is_final())
 }
 
-/// Later rollouts are not about a change whose report is final. A crash loop of its pods is.
+/// Prefers a final `stored` report, which later rollouts must not change, except to report a crash loop after delivery.
 fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>) -> Option<DeliveryReport> {
     let is_crash_looping = current.as_ref().is_some_and(|it| it.reason == Reason::CrashLooping);
     let still_applies =
@@ -161,7 +162,7 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
     stored.filter(still_applies).or(current)
 }
 
-/// The log indexes of the changes that were delivered last to pods which crash-loop now; none if no pod does.
+/// If pods are crash-looping, returns the log indexes of the changes that were delivered last.
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
     namespace_report(status).filter(|report| report.reason == Reason::CrashLooping)?;
@@ -180,8 +181,8 @@ fn has_rollouts(status: &ConfigNamespaceStatus) -> bool {
     status.watch.is_some() || !status.rollouts.is_empty() || status.projections.iter().any(|it| it.rollout.is_some())
 }
 
-/// The path and status of the `ConfigNamespace` `name`, if it has rollouts or a watch. It is read anew: the cache may be behind the
-/// watch that asks for this.
+/// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or a watch. Reads it live, because
+/// the cache may lag behind the watch event that triggered this reconcile.
 async fn get_rollout_status(
     namespace: &str,
     name: &str,
@@ -210,13 +211,14 @@ fn publish_index(request: &PublishRequestView) -> i64 {
     published.map_or(0, |step| i64::try_from(step.position.index).unwrap_or(i64::MAX))
 }
 
-/// The log index at which each rollout and the watch began.
+/// Returns the log index at which each rollout and the watch began.
 fn first_revisions(status: &ConfigNamespaceStatus) -> impl Iterator<Item = i64> {
     let rollouts = status.rollouts.iter().map(|rollout| rollout.first_revision);
     rollouts.chain(status.watch_progress.iter().map(|watch| watch.first_revision))
 }
 
-/// The change that wrote the values of a `request` which changed nothing, as a retry does. None while that cannot be told.
+/// For a request that changed nothing, such as a retry, finds the earlier change that wrote its values. `None` if the
+/// namespace has no rollout progress yet.
 async fn find_original_change(
     request: &PublishRequestView,
     status: &ConfigNamespaceStatus,
@@ -229,7 +231,7 @@ async fn find_original_change(
     let writes = match writes.await {
         Ok(writes) => writes,
         Err(error) if error.is_transient() => return Err(Error::node("list what was published")(error)),
-        // Nodes before version 0.3 cannot select by key.
+        // Nodes before version 0.3 cannot filter by key.
         Err(_) => {
             let all = client.publications(
                 &request.namespace,
@@ -251,7 +253,7 @@ async fn find_original_change(
     };
     let is_replaced = writes.last().is_some_and(|last| last.index > published);
     Ok(Some(PublishedChange {
-        // No rollout of an undone change finishes.
+        // The rollout of an undone change never finishes.
         revision: if written.is_undone {
             i64::MAX
         } else {
@@ -265,8 +267,8 @@ async fn find_original_change(
     }))
 }
 
-/// How far `change` has come in the `ConfigNamespace` `name`, given what its request says so far. None unless there were
-/// rollouts or a watch by then.
+/// Reports the delivery of `change` in the `ConfigNamespace` `name`, given the request's `stored` report. `None` if the
+/// change predates all rollouts and the watch.
 fn request_report(
     change: Option<PublishedChange>,
     name: &str,
@@ -284,7 +286,7 @@ fn request_report(
         (None, Some(_)) => return stored.filter(|stored| stored.reason.is_final()),
         (None, None) => DeliveryReport::new(Reason::Queued, "the rollout has not begun"),
     };
-    // Other trouble is in the status of the rollout that it stops.
+    // Any other failure is already reported in the status of the rollout that it stops.
     let is_stopped = |found: &&Condition| {
         found.type_ == "Projected" && found.status == "False" && (began.is_none() || found.reason == "Forbidden")
     };

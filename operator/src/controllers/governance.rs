@@ -1,5 +1,5 @@
-//! What config namespaces and clusters share where somebody changes their governance: what admins say about looser one is relayed
-//! to the cluster, which alone counts it, and a stamp that does not hold can be had anew.
+//! Governance helpers for the namespace and cluster controllers: relays admins' reviews of a loosening to the cluster,
+//! which alone decides whether they count, and builds the hints for condition messages.
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
@@ -17,9 +17,10 @@ use crate::node_client::result_cache::{
 };
 use crate::runtime::signing::StampSigner;
 
-/// What somebody with the right to govern does to have an object stamped anew.
+/// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
-    // Admission is called only for a change, so writing a stored `again` again does nothing.
+    // If the annotation already says `again`, setting it is no change and admission is not called, so remove it
+    // instead.
     let change = match object.annotations().get(GOVERNANCE_STAMP) {
         Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
         _ => format!("={RESTAMP_VALUE} --overwrite"),
@@ -32,7 +33,7 @@ pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
-/// What another admin does to agree to looser governance of an object.
+/// Returns the command by which another admin approves the object's pending governance change.
 pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     let kind = K::kind(&()).to_lowercase();
     format!(
@@ -42,7 +43,7 @@ pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
-/// Why the cluster refuses what an object asks for, with what to do where only a fresh stamp helps.
+/// Appends the restamp hint to a rejection `message` if only a new stamp can fix `reason`.
 pub fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String {
     match reason {
         "InvalidStamp" | "StaleGovernanceStamp" | "UnknownStampKey" | "StampKeyExpired" => {
@@ -52,8 +53,8 @@ pub fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, reason: &str
     }
 }
 
-/// Sends every review of `pending` that the cluster does not know; gives those that it refuses. `uid` is that of the object, and
-/// `revision` moves when a refusal may no longer hold. Without `signing`, stamps are sent as they are stored.
+/// Relays every review of `pending` that the cluster has not counted, and returns the rejected ones. Results are cached
+/// by object `uid` until `revision` changes. Without a `signer`, stamps are sent as stored.
 pub(crate) async fn relay_reviews(
     (uid, revision): (&str, Option<i64>),
     reviews: &[Review],
@@ -88,11 +89,11 @@ pub(crate) async fn relay_reviews(
     Ok(rejected)
 }
 
-/// About this change, and not counted yet. What was said about earlier ones stays in the list.
+/// Whether `review` is for the pending change and not counted yet. Reviews of earlier changes remain in the status.
 fn needs_relay(review: &Review, pending: &PendingGovernance) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
     let approves = matches!(translate::parse_decision(&review.decision), Ok(Decision::Approve));
-    // A newer approval is sent again: after a role was lost and regained, only that can decide.
+    // Resend a newer approval: after a role was lost and regained, only a new approval can complete the request.
     let is_recorded = match pending.approved_at.get(&reviewer) {
         Some(at) => !is_stamped_after(review, *at),
         None => pending.approved_at.is_empty() && pending.approved_by.contains(&reviewer),
@@ -126,7 +127,7 @@ mod tests {
     use super::*;
     use crate::certificates::Authority;
 
-    /// Speaks with nobody.
+    /// Returns a client whose endpoint nothing listens on.
     fn unreachable_client() -> OperatorClient {
         let authority = Authority::new("test").expect("a CA");
         let leaf = authority.issue_leaf("courier", &[], None, Duration::from_mins(5));

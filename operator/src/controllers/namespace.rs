@@ -1,4 +1,10 @@
-//! `ConfigNamespace`: declared in the cluster with the stamp of whoever wrote it, and what is published there mirrored.
+//! The `ConfigNamespace` controller. Each reconcile:
+//!
+//! 1. `observe` reads the namespace from the cluster, and its schema from a `ConfigMap` if it has one.
+//! 2. `plan` compares that with the spec.
+//! 3. `execute` declares the namespace in the cluster, with the signed stamp of the spec's author.
+//! 4. `sync` relays reviews, and writes the projected `ConfigMap`s and the webhook secrets.
+//! 5. `status` writes the conditions and counts.
 
 mod execute;
 mod freeze;
@@ -31,18 +37,18 @@ use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 8;
-/// Everything is looked at again after this, in case something changed elsewhere.
+/// Catches changes that no watch reported.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// Counts that could not be told are told after this, if there are not too many still. Each time the cluster counts anew.
+/// Delay before retrying a counts-only status update that was rate limited. Each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
-/// The watch of namespaces.
+/// Builds the controller, which watches `ConfigNamespace`s.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Reconciles namespaces until `stop`.
+/// Adds a watch of clusters, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<ConfigNamespace>,
     client: &Client,
@@ -50,7 +56,7 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     let store = controller.store();
-    // A cluster that comes into being, that serves again, or that is another under its old name wakes its namespaces.
+    // Trigger a cluster's namespaces when it is bootstrapped, becomes available again, or gets a new cluster ID.
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let names = ClusterNames::for_cluster(&cluster);
         let id = cluster.status.and_then(|status| status.cluster_id);
@@ -78,7 +84,7 @@ pub async fn run(
         .await;
 }
 
-/// Identity of the cluster that the namespace is declared in.
+/// Returns the ID of the cluster in which the namespace was declared.
 fn declared_cluster_id(object: &ConfigNamespace) -> Option<&str> {
     object.status.as_ref()?.cluster_id.as_deref()
 }
@@ -107,17 +113,17 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     Ok(Action::requeue(next_freeze_change.map_or(delay, |at| at.min(delay))))
 }
 
-/// When the object is looked at again.
+/// When to reconcile the object again.
 enum Requeue {
-    /// After a delay that grows: a path may be free, or a right granted, without any change that is watched.
+    /// With exponential backoff: a path may be released, or a role granted, without any watch event.
     Backoff,
-    /// While somebody mends what it lacks, which costs the cluster nothing to look at.
+    /// With a short backoff, while a user fixes a `ConfigMap` or Secret. Checking that costs the cluster nothing.
     ShortBackoff,
-    /// When something changes, or else after this delay.
+    /// On the next change, and at the latest after this delay if there is one.
     After(Option<Duration>),
 }
 
-/// Also gives the delay until a freeze begins or ends, which holds whatever else the object waits for.
+/// Returns when to requeue, and the delay until a freeze next begins or ends, which caps any requeue delay.
 async fn reconcile_namespace(
     object: &ConfigNamespace,
     context: &Context,
@@ -127,13 +133,13 @@ async fn reconcile_namespace(
     let (result, signing_error) = match execute::execute(&plan, &observed, client.as_ref(), context).await {
         Err(Error::Unsigned { reason, message }) => {
             plan = Plan::Wait(reason, message.clone());
-            // As after a refusal, what is in force goes on being projected.
+            // As after a rejection, keep projecting with the settings that are in effect.
             let result = DeclareResult::Rejected(reason.to_owned(), message.clone());
             (result, Some(Error::Unsigned { reason, message }))
         }
         result => (result?, None),
     };
-    // What cannot be mirrored now does not hide what was declared.
+    // A sync failure must not keep the declaration's result out of the status.
     let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
     let (synced, deferred_error) = match sync_result {
         Ok(synced) => (synced, signing_error),
@@ -170,8 +176,8 @@ async fn reconcile_namespace(
     Ok((next, next_freeze_change))
 }
 
-/// What an Event says of it. Whoever asked for other governance is named, as the cluster has verified that it was them. Nobody knows who has
-/// written the rest.
+/// Builds the Event for a declaration. It names the author only for a governance change, whose stamp the cluster has
+/// verified; the author of other fields is unknown.
 fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) -> Option<EventSpec> {
     let Plan::Declare(_, command) = plan else {
         return None;
@@ -200,7 +206,7 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
                 "{actor} requests looser governance: {path} is unchanged until others approve publish request {request}"
             ),
         }),
-        // The stamp may be what is wrong.
+        // Name no author, since the stamp may be what is wrong.
         DeclareResult::Rejected(reason, message) => Some(EventSpec {
             is_warning: true,
             reason: reason.clone(),
@@ -210,7 +216,10 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
     }
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "kube's error policy signature takes owned arguments"
+)]
 fn error_policy(object: Arc<ConfigNamespace>, error: &Error, context: Arc<Context>) -> Action {
     let delay = context
         .backoffs
@@ -253,7 +262,7 @@ mod tests {
         };
         let (new, same) = (governed_by(None), governed_by(Some(stamp_digest(&command.governance))));
         let plan = Plan::Declare(Vec::new(), Box::new(command));
-        // Labels, say, which no stamp covers: anybody may have written them.
+        // No stamp covers a change such as new labels, so its author is unknown.
         let labelled = declaration_event(&plan, &DeclareResult::Declared(8), &same).expect("it is told");
         assert_eq!(labelled.note, "/payments is declared, revision 8");
         let note = |result| declaration_event(&plan, &result, &new).expect("it is told").note;

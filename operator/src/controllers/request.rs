@@ -1,4 +1,9 @@
-//! `PublishRequest`: submitted, its reviews relayed, and the cluster's verdict mirrored into status.
+//! The `PublishRequest` controller. Each reconcile, paced by the `FairQueue`:
+//!
+//! 1. `observe` reads the object and the cluster's view of the request.
+//! 2. `plan` decides whether to submit the request, or which reviews to relay.
+//! 3. `execute` has admission sign the stamps, and sends the commands to the nodes, which decide.
+//! 4. `status` and `events` report the result.
 
 mod events;
 mod execute;
@@ -34,16 +39,16 @@ use crate::uid_map::Forget as _;
 
 const CONCURRENCY: u16 = 16;
 
-/// Objects in one page of a list: each may hold its value twice, and the client holds a page twice.
+/// Small, because each object may contain its value twice, and the client buffers a page twice.
 const LIST_PAGE_SIZE: u32 = 50;
 
-/// The watch of requests. There is no predicate: a review moves no generation.
+/// Builds the controller. It has no generation predicate, because reviews are written to the status.
 pub fn controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Reconciles requests until `stop`.
+/// Adds watches of clusters and `ConfigNamespace`s, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<RequestSummary>,
     client: &Client,
@@ -51,7 +56,7 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     let (store, revisions, synced) = (controller.store(), context.news.clone(), context.settled.clone());
-    // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
+    // A new declaration triggers the namespace's open requests; any change triggers those that are being rolled out.
     let namespace_dependents = move |config_namespace: ConfigNamespace| {
         let change = revisions.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
@@ -77,7 +82,7 @@ pub async fn run(
         };
         watches::object_refs(&store.state_filter(needs_reconcile))
     };
-    // So does a cluster that serves again, whatever waited for that; it may be in another Kubernetes namespace.
+    // An available cluster triggers its requests that are in backoff, including those in other Kubernetes namespaces.
     let (requests, store, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
@@ -117,7 +122,7 @@ fn is_available(cluster: &ConfmanCluster) -> bool {
 async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = summary.uid().unwrap_or_default();
     if let Some(action) = skip_if_synced(&summary, &uid, &context).await {
-        // It needs no turn, also where it was given one.
+        // No reconcile is needed, so free the dispatch slot in case the request had one.
         context
             .turns
             .forget(&summary.namespace().unwrap_or_default(), &summary.name_any());
@@ -143,15 +148,15 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
     }
 }
 
-/// When the object is looked at again.
+/// When to reconcile the request again.
 enum Requeue {
-    /// After a delay that grows: another object must change first, and its change may be missed.
+    /// With exponential backoff: it waits for another object, whose change may be missed.
     Backoff,
-    /// As the action says.
     Scheduled(Action),
 }
 
-/// The next action, if neither the object nor the cluster's view of it has changed since the one was made to show the other.
+/// The fast path: returns the requeue action if neither the object nor the cluster's view has changed since the last
+/// sync.
 async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
     if summary.status.is_delivering || !context.settled.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
@@ -164,7 +169,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     let (Ok(Ok(connection)), Ok(id)) = (connection, RequestId::parse(uid)) else {
         return None;
     };
-    // Whoever cannot be asked is asked again, and then it is told.
+    // On an error, fall through to a full reconcile, which reports it.
     let view = connection.client.publish_request(&id).await.ok().flatten();
     let view = view.filter(|view| context.settled.matches_view(uid, view))?;
     Some(requeue_or_evict(
@@ -212,7 +217,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
             Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
         }
     };
-    // Where nothing more happens and nothing was written, nobody comes back to forget it.
+    // Cache only if another reconcile will follow; otherwise nothing would evict the entry.
     let will_reconcile_again = delay.is_some() || written_version != read_version;
     if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
         && will_reconcile_again
@@ -222,7 +227,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     Ok(next)
 }
 
-/// Looks again when something changes, and after `delay`; there is none once nothing more can happen.
+/// Requeues after `delay`. Without one the request is finished, so evicts it from the caches and waits for a change.
 fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
     let Some(delay) = delay else {
         context.forget(uid);
@@ -231,7 +236,10 @@ fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Ac
     Action::requeue(delay)
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "kube's error policy signature takes owned arguments"
+)]
 fn error_policy(summary: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Action {
     let delay = context
         .backoffs

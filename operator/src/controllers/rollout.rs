@@ -1,11 +1,12 @@
-//! The rollout controller: delivers each publish to workloads in stages, watches their health, and takes back what does harm.
+//! The rollout controller: delivers each publish to workloads in stages, monitors their health, and reverts harmful
+//! changes.
 //!
-//! It acts on the settings in effect, which the namespace controller copies to `status.projections` and `status.watch` once the
-//! nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other controllers derive their
-//! conditions. Progress is stored before anything is done about it, and every other write is idempotent, so the operator may
-//! stop between any two writes.
+//! It uses the settings in effect, which the namespace controller copies to `status.projections` and `status.watch`
+//! once the nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other
+//! controllers derive their conditions. Progress is stored before it is acted on, and every other write is idempotent,
+//! so the operator may stop between any two writes.
 //!
-//! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the reading and writing.
+//! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
 
 mod blame;
 mod checks;
@@ -52,20 +53,20 @@ use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 16;
-/// Time between two polls of workloads in which no change is watched.
+/// Poll interval while no change is being rolled out or monitored.
 const IDLE_POLL_INTERVAL: Duration = Duration::from_mins(2);
-/// Bounds the rate of reconciles even if a plan makes no progress, as when an outdated CRD drops fields of the status.
+/// Bounds the reconcile rate even if a plan makes no progress, as when an outdated CRD drops status fields.
 const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
-/// The delay after an error. It does not grow: a bad change may be running meanwhile.
+/// Constant rather than exponential, because a harmful change may be running meanwhile.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 
-/// The watch of namespaces.
+/// Builds the controller, which watches `ConfigNamespace`s.
 pub(crate) fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Reconciles rollouts and watches until `stop`.
+/// Runs the controller until `stop` is cancelled.
 pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Context>, stop: CancellationToken) {
     let error_policy = |object: Arc<ConfigNamespace>, error: &Error, _| {
         let (namespace, error) = (object.name_any(), with_causes(error));
@@ -103,7 +104,7 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     result.map(|delay| Action::requeue(delay.max(MIN_REQUEUE_DELAY)))
 }
 
-/// Gives the delay until the next reconcile.
+/// Advances every rollout and the watch of one namespace, and returns the delay until the next reconcile.
 async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Result<Duration, Error> {
     let api = context.namespaced_api::<ConfigNamespace>(&cached.namespace().unwrap_or_default());
     let found = api.get_opt(&cached.name_any()).await;
@@ -136,7 +137,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     };
     let before = progress.rollouts.clone();
     progress.prune(&owner).await?;
-    // One that fails must not keep the others from taking back a bad change.
+    // An error in one rollout must not keep the others from reverting a harmful change.
     let mut results = Vec::new();
     for index in 0..object.spec.projections.len() {
         results.push(Box::pin(advance_rollout(&owner, index, &mut progress)).await);
@@ -150,7 +151,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
 
-/// The config namespace, if the object still holds its path: in a recreated cluster, another one may.
+/// Returns the config namespace if this object still claims its path; in a recreated cluster, another object may.
 async fn claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
     let (namespace, name, uid) = (owner.namespace(), owner.object.name_any(), owner.object.uid());
     let found = owner.node_client.namespaces_of(&owner.path, (&namespace, &name)).await;
@@ -159,7 +160,7 @@ async fn claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>,
     Ok(found.into_iter().find(is_own))
 }
 
-/// Takes the next step in the rollout of the projection at `index`, if it has one.
+/// Advances the rollout of the projection at `index`, if it has one, and returns its requeue delay.
 async fn advance_rollout(
     owner: &RolloutOwner<'_>,
     index: usize,
@@ -198,7 +199,7 @@ async fn advance_rollout(
     Ok(Some(STOPPED_POLL_INTERVAL))
 }
 
-/// Takes the next step in the watch, which begins as `adopted` unless it has progress in this cluster.
+/// Advances the watch, starting from `initial` unless progress is stored for this cluster ID.
 async fn advance_watch(
     owner: &RolloutOwner<'_>,
     settings: &Watch,

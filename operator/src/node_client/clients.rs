@@ -1,4 +1,5 @@
-//! The operator's connections to the nodes of each cluster: where they are, and the credential of the courier.
+//! Builds and caches the operator's client for each cluster, from the node addresses and the operator's client
+//! certificate.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,41 +14,41 @@ use crate::error::NodeClientError;
 use crate::names::ClusterNames;
 use crate::uid_map::UidMap;
 
-/// Port of the courier.
+/// Port of the nodes' internal API, which only the operator calls.
 pub const INTERNAL_PORT: u16 = 8444;
-/// Port of the peers.
+/// Port for Raft traffic between nodes.
 pub const PEER_PORT: u16 = 8445;
-/// A node waits up to 10 s for a commit; a bootstrap up to 15 s for a first leader.
+/// A node waits up to 10 s for a commit, and a bootstrap up to 15 s for the first leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Entry of a Secret with certificates: the CA.
+/// Entry of a TLS Secret that holds the CA.
 pub const CA_ENTRY: &str = "ca.crt";
-/// Entry of a Secret with certificates: the chain.
+/// Entry of a TLS Secret that holds the certificate chain.
 pub const CERTIFICATE_ENTRY: &str = "tls.crt";
-/// Entry of a Secret with certificates: the key.
+/// Entry of a TLS Secret that holds the private key.
 pub const KEY_ENTRY: &str = "tls.key";
 
-/// Nodes of one cluster that run elsewhere than in their pods.
+/// Fixed addresses for a cluster whose nodes do not run in their pods, as in tests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressOverride {
     /// `NAMESPACE/NAME` of the `ConfmanCluster`.
     pub cluster: String,
-    /// Its nodes in ordinal order.
+    /// The nodes' addresses, by pod ordinal.
     pub nodes: Vec<NodeAddress>,
 }
 
-/// Where one node is.
+/// The network addresses of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeAddress {
-    /// Its pod.
+    /// Name of the node's pod.
     pub pod: String,
-    /// `https://host:port` for the courier.
+    /// `https://host:port` of the internal API, for the operator.
     pub courier_url: String,
-    /// `host:port` for peers.
+    /// `host:port` for Raft peers.
     pub peer_address: String,
 }
 
-/// Reads `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…`.
+/// Parses `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…`.
 pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
     let invalid = || format!("{text:?} is not NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…");
     let (cluster, nodes) = text.split_once('=').ok_or_else(invalid)?;
@@ -66,7 +67,7 @@ pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
     })
 }
 
-/// One courier a cluster, kept while it works. Cheap to clone.
+/// Caches one client per cluster, until its node count changes or it is evicted. Clones share the cache.
 #[derive(Clone)]
 pub struct NodeClients {
     client: Client,
@@ -75,7 +76,6 @@ pub struct NodeClients {
 }
 
 impl NodeClients {
-    /// No connection yet.
     pub fn new(client: Client, overrides: Vec<AddressOverride>) -> Self {
         Self {
             client,
@@ -84,7 +84,7 @@ impl NodeClients {
         }
     }
 
-    /// Where the first `count` nodes of `cluster` are, in ordinal order.
+    /// Returns the addresses of the first `count` nodes of `cluster`, by pod ordinal.
     pub fn addresses(&self, cluster: &ConfmanCluster, count: usize) -> Vec<NodeAddress> {
         let names = ClusterNames::for_cluster(cluster);
         let id = format!("{}/{}", names.namespace, names.cluster);
@@ -102,7 +102,7 @@ impl NodeClients {
         (0..count).map(address).collect()
     }
 
-    /// The courier for `cluster`.
+    /// Returns the cached client for `cluster`, or builds one from its Secret.
     pub async fn get(&self, cluster: &ConfmanCluster) -> Result<OperatorClient, NodeClientError> {
         let (uid, count) = (cluster.uid().unwrap_or_default(), node_count(cluster));
         let if_current =
@@ -143,7 +143,7 @@ impl NodeClients {
     }
 }
 
-/// How many nodes `cluster` has: those that are wanted, or more while some are on their way out.
+/// Returns `spec.replicas`, or the number of members if that is higher during a scale-down.
 pub fn node_count(cluster: &ConfmanCluster) -> usize {
     let members = cluster.status.as_ref().map_or(0, |status| status.members.len());
     usize::try_from(cluster.spec.replicas).unwrap_or(0).max(members)

@@ -1,4 +1,4 @@
-//! Tells a refusal by a node from a failure to reach it.
+//! Separates a node's definitive rejection of a command from a transient failure that should be retried.
 
 use confman_api::client::ClientError;
 use confman_api::internal::Rejection;
@@ -7,17 +7,17 @@ use serde_json::Value;
 pub use crate::compat::in_node_client_command_result::*;
 use crate::error::Error;
 
-/// What a node said to a command.
+/// The definitive result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommandResult<T> {
-    /// It is in the log.
+    /// The command succeeded.
     Accepted(T),
-    /// The rules say no: reason and message.
+    /// The command was rejected; holds the reason and message for a condition.
     Refused(String, String),
 }
 
 impl<T> CommandResult<T> {
-    /// The same, with something else for what was accepted.
+    /// Maps the value of an accepted command.
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> CommandResult<U> {
         match self {
             Self::Accepted(accepted) => CommandResult::Accepted(convert(accepted)),
@@ -26,7 +26,7 @@ impl<T> CommandResult<T> {
     }
 }
 
-/// An answer as a verdict; an error where asking again may bring another.
+/// Converts a node's response to a `CommandResult`, or to an `Error` if a retry could have a different outcome.
 pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static str) -> Result<CommandResult<T>, Error> {
     match response {
         Ok(accepted) => Ok(CommandResult::Accepted(accepted)),
@@ -54,7 +54,7 @@ pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static st
     }
 }
 
-/// The stable name of a rejection, as a condition's reason: `SelfApproval`.
+/// Returns the variant name of `rejection`, such as `SelfApproval`, as a stable condition reason.
 pub fn rejection_reason(rejection: &Rejection) -> String {
     let json = serde_json::to_value(rejection).unwrap_or_default();
     let name = match &json {

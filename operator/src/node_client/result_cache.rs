@@ -1,5 +1,6 @@
-//! What clusters have answered to commands that every look at an object would send again, each time with an entry of the log. An
-//! answer holds while the question is the same, and not for long: a right may be granted without any change that is seen here.
+//! Caches the results of commands that every reconcile would otherwise resend, each costing a Raft log entry. A result
+//! applies only to an identical command, and only briefly, because a role may be granted without any change that the
+//! operator sees.
 
 use std::time::{Duration, Instant};
 
@@ -15,19 +16,17 @@ use super::command_result::CommandResult;
 pub use crate::compat::in_node_client_result_cache::*;
 use crate::uid_map::UidMap;
 
-/// Shorter than the time after which anything is looked at again.
+/// Shorter than the resync interval, so that every resync asks the cluster again.
 const RESULT_TTL: Duration = Duration::from_mins(1);
-/// A status says at most this much about a review.
+/// Limit on the message of a rejected review in a status.
 const MAX_MESSAGE_BYTES: usize = 1024;
 
-/// Answers by the UID of the object that was looked at. Cheap to clone; forgotten when the operator restarts, which then asks once
-/// more.
+/// Recent command results, by the UID of the reconciled object. Clones share state; a restart only causes one resend.
 #[derive(Clone, Default)]
 pub struct ResultCache {
     pub(crate) by_uid: UidMap<Vec<CacheEntry>>,
 }
 
-/// One answer.
 #[derive(Clone, Debug)]
 pub(crate) struct CacheEntry {
     key: Digest,
@@ -42,13 +41,13 @@ impl CacheEntry {
 }
 
 impl ResultCache {
-    /// The answers about the object `uid` that hold.
+    /// Returns the unexpired results for the object `uid`.
     pub fn for_object(&self, uid: &str) -> CachedResults {
         let fresh = |all: &Vec<CacheEntry>| all.iter().filter(|entry| entry.is_fresh()).cloned().collect();
         CachedResults(self.by_uid.get_with(uid, fresh).unwrap_or_default())
     }
 
-    /// The cluster has answered.
+    /// Stores the `result` of the command identified by `key`, and drops the object's expired entries.
     pub fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
         self.by_uid.change(uid, |all| {
             all.retain(CacheEntry::is_fresh);
@@ -58,31 +57,32 @@ impl ResultCache {
     }
 }
 
-/// Answers that hold.
+/// The unexpired command results of one object.
 #[derive(Clone, Debug, Default)]
 pub struct CachedResults(Vec<CacheEntry>);
 
 impl CachedResults {
-    /// What came of this question, if it was asked.
+    /// Returns the result of the command identified by `key`, if it is cached.
     pub fn get(&self, key: Digest) -> Option<&CommandResult<()>> {
         let entry = self.0.iter().find(|entry| entry.key == key)?;
         Some(&entry.result)
     }
 }
 
-/// The question whether `review` counts; `revision` is that of the config namespace, which moves with its rules.
+/// Returns the cache key for relaying `review`. It includes the config namespace's `revision`, which changes with its
+/// rules.
 pub fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
 }
 
-/// True if `review` was stamped after `than`.
+/// Whether `review` has a stamp that is later than `instant`.
 pub fn is_stamped_after(review: &Review, instant: Timestamp) -> bool {
     let stamped = review.stamp.as_ref().map(|stamp| Timestamp::parse(&stamp.time));
     stamped.is_some_and(|time| time.is_ok_and(|time| time > instant))
 }
 
-/// Reviews that wait together, in the order in which they are relayed: an approval that was taken back must not be the one that another
-/// review completes.
+/// Sorts reviews for relaying: withdrawals and rejections first, so that a retracted approval cannot complete a
+/// request.
 pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a Review> {
     let mut reviews: Vec<_> = reviews.collect();
     reviews.sort_by_key(|review| match translate::parse_decision(&review.decision) {
@@ -93,7 +93,7 @@ pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a 
     reviews
 }
 
-/// What a status says of a review that does not count.
+/// Builds the `status.refusedReviews` entry for a rejected review.
 pub fn to_refused_review(review: &Review, reason: &str, message: &str) -> RefusedReview {
     RefusedReview {
         reviewer: review.reviewer.clone(),

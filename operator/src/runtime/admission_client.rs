@@ -1,4 +1,5 @@
-//! The operator's client for admission. Address and CA come from the webhook configuration, as they do for the API server.
+//! The operator's client for admission's `/sign` endpoint. Like the API server, it takes the address and CA from the
+//! webhook configuration.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,10 +19,10 @@ use crate::node_client::command_result::CommandResult;
 use crate::signing_api::{PATH, SignRequest, SignResponse};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Admission gives up on the API server after eight seconds.
+/// Longer than the eight seconds after which admission gives up on the API server.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Keeps its connection while that works. Cheap to clone.
+/// Requests signatures from admission, caching the endpoint until a request fails. Cheap to clone.
 #[derive(Clone)]
 pub struct AdmissionClient {
     kubernetes: Client,
@@ -35,7 +36,6 @@ struct Endpoint {
 }
 
 impl AdmissionClient {
-    /// No connection yet.
     pub fn new(kubernetes: Client) -> Self {
         Self {
             kubernetes,
@@ -43,14 +43,14 @@ impl AdmissionClient {
         }
     }
 
-    /// Has a stored stamp signed. A refusal is final for that stamp; after an error, asking again may help.
+    /// Asks admission to sign a stored stamp. A rejection is final for that stamp; an error may be retried.
     pub async fn sign(&self, request: &SignRequest) -> anyhow::Result<CommandResult<SignResponse>> {
         let cached = self.endpoint.lock().clone();
         if let Some(endpoint) = cached {
             if let Ok(result) = endpoint.sign(request).await {
                 return Ok(result);
             }
-            // The replica may be gone, or its certificate renewed.
+            // The replica may be gone or its certificate renewed, so rediscover the endpoint.
             *self.endpoint.lock() = None;
         }
         let endpoint = self.discover().await?;

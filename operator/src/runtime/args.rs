@@ -1,4 +1,4 @@
-//! Options of the controllers.
+//! Command-line options of the controllers.
 
 use std::net::SocketAddr;
 
@@ -20,10 +20,10 @@ pub struct RunArgs {
     /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
     pub observe_address: SocketAddr,
-    /// Relay also where policies and webhook are missing, to try what the nodes refuse by themselves.
+    /// Relay even if the admission policies and webhook are missing, to test what the nodes reject by themselves.
     #[arg(long, env = "CONFMAN_UNGUARDED", hide = true)]
     pub unguarded: bool,
-    /// Nodes that run elsewhere than in their pods, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.
+    /// Override the addresses of a cluster's nodes, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.
     #[arg(long, env = "CONFMAN_NODES", hide = true, value_parser = crate::node_client::clients::parse_address_override)]
     pub nodes: Vec<crate::node_client::clients::AddressOverride>,
 }
@@ -31,7 +31,6 @@ pub struct RunArgs {
 /// Configuration of the controllers: the options of `run`, and the global ones.
 #[derive(Clone, Debug)]
 pub struct RunConfig {
-    /// Options of `run`.
     pub args: RunArgs,
     /// Node image for new clusters that omit `spec.image`.
     pub node_image: String,

@@ -1,5 +1,5 @@
-//! How long an object that fails waits: 1 s, doubled with each failure up to 5 min, with jitter; forgotten on success. An outage
-//! of the API server says nothing about the object, which is then tried again soon after it is over.
+//! Per-object exponential backoff: 1 s, doubling up to 5 min, with jitter, and reset on success. The limit is lower
+//! during an API server outage, so that objects recover soon after it ends.
 
 use std::time::{Duration, Instant};
 
@@ -11,41 +11,40 @@ use crate::uid_map::{Forget as _, UidMap};
 
 const INITIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_mins(5);
-/// Somebody who has done what a condition asks for looks whether it helped.
+/// Short, because a user who has just applied a fix is watching for its effect.
 const MAX_USER_ACTION_DELAY: Duration = Duration::from_secs(15);
 const MAX_OUTAGE_DELAY: Duration = Duration::from_secs(15);
-/// Failures in a row that nobody needs to hear of: they take some seconds.
+/// Consecutive failures, spanning a few seconds, that are tolerated before they are reported.
 pub const MAX_UNREPORTED_FAILURES: u32 = 3;
 
-/// Failures in a row of each object, by UID. Cheap to clone.
+/// The backoff state of each object, by UID. Clones share state.
 #[derive(Clone, Default)]
 pub struct Backoffs {
     pub(crate) by_uid: UidMap<BackoffState>,
 }
 
-/// Of one object.
+/// The backoff state of one object.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct BackoffState {
-    /// In a row.
+    /// Consecutive reconciles that failed or had to wait.
     pub(crate) count: u32,
-    /// The last one was an error, and no waiting for another object.
+    /// Whether the last one failed with an error, rather than waiting for another object.
     was_error: bool,
-    /// When it is tried again.
     pub(crate) retry_at: Option<Instant>,
 }
 
 impl Backoffs {
-    /// The object failed, or waits for another: how long it should wait.
+    /// Records that the object is waiting for another one or was rejected, and returns the requeue delay.
     pub fn next_delay(&self, uid: &str) -> Duration {
         self.advance(MAX_DELAY, uid, false)
     }
 
-    /// The object waits for something that people do elsewhere: how long until the next look.
+    /// Like `next_delay`, with a lower limit, for an object that waits for a user's fix.
     pub fn next_user_action_delay(&self, uid: &str) -> Duration {
         self.advance(MAX_USER_ACTION_DELAY, uid, false)
     }
 
-    /// The object could not be looked after because of `error`: how long it should wait.
+    /// Records that a reconcile failed with `error`, and returns the requeue delay.
     pub fn next_error_delay(&self, error: &Error, uid: &str) -> Duration {
         let max_delay = if error.is_outage() { MAX_OUTAGE_DELAY } else { MAX_DELAY };
         self.advance(max_delay, uid, true)
@@ -63,24 +62,25 @@ impl Backoffs {
         })
     }
 
-    /// How often the object has failed in a row.
+    /// Returns how many consecutive reconciles of the object failed or had to wait.
     pub fn count(&self, uid: &str) -> u32 {
         self.by_uid.get_with(uid, |failures| failures.count).unwrap_or(0)
     }
 
-    /// Whether the object could not be looked after, more often in a row than happens by itself.
+    /// Whether the last reconcile failed with an error, and the count is above `MAX_UNREPORTED_FAILURES`.
     pub fn is_failing(&self, uid: &str) -> bool {
         let is_failing = |failures: &BackoffState| failures.was_error && failures.count > MAX_UNREPORTED_FAILURES;
         self.by_uid.get_with(uid, is_failing).unwrap_or(false)
     }
 
-    /// The object succeeded.
+    /// Resets the object's backoff after a successful reconcile.
     pub fn reset(&self, uid: &str) {
         self.by_uid.forget(uid);
     }
 }
 
-/// The delay after `failures` earlier ones, `longest` at most; `jitter` of 0 to 255 shortens it by up to a fifth.
+/// Returns the delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 cuts it by up to a
+/// fifth.
 fn delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
     let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
     let full = doubled.min(max_delay);
@@ -89,12 +89,13 @@ fn delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
 
 fn jitter() -> u8 {
     let mut byte = [0];
-    // Without randomness everybody waits for the full time.
+    // If randomness is unavailable, the jitter is zero.
     let _ = getrandom::fill(&mut byte);
     byte[0]
 }
 
-/// The delay until just after `time` by the nodes' clocks, which may be a little behind; none once that has passed.
+/// Returns the delay until just after `time`, allowing for the nodes' clocks to lag slightly. `None` once that has
+/// passed.
 pub(crate) fn delay_until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
     const SKEW_MILLIS: i64 = 1000;
     let millis = u64::try_from(time.as_millis() + SKEW_MILLIS - now.as_millisecond());

@@ -1,4 +1,4 @@
-//! Conditions by the Kubernetes API conventions: the time moves only when the status does.
+//! Builds status conditions by the Kubernetes API conventions: `lastTransitionTime` changes only with `status`.
 
 pub use crate::compat::in_runtime_conditions::*;
 use confman_crds::DELIVERED;
@@ -9,24 +9,23 @@ use serde::{Deserialize, Deserializer};
 /// Condition of a `ConfigNamespace`: whether its effective view matches its schemas. Absent without a schema.
 pub(crate) const SCHEMA_VALID: &str = "SchemaValid";
 
-/// Longest message that is written; Kubernetes takes 32 KiB.
+/// Messages are truncated to this length; Kubernetes allows 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;
 
-/// A condition before it has a time.
+/// A desired condition, without the transition time and generation that `merge` adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConditionSpec {
-    /// `Ready`, `Stalled` and so on.
+    /// The condition type, such as `Ready` or `Stalled`.
     pub type_: &'static str,
     /// `True`, `False` or `Unknown`.
     pub status: &'static str,
-    /// One word.
+    /// Machine-readable reason in `CamelCase`.
     pub reason: String,
-    /// A sentence that says what to do, where something is to be done.
+    /// Human-readable explanation, including the fix if the user must act.
     pub message: String,
 }
 
 impl ConditionSpec {
-    /// The condition `type_` with `status`.
     pub fn new(type_: &'static str, status: &'static str, reason: &str, message: impl Into<String>) -> Self {
         Self {
             type_,
@@ -37,12 +36,13 @@ impl ConditionSpec {
     }
 }
 
-/// All is as it should be.
+/// Returns `Ready=True`: the object is fully reconciled.
 pub fn ready(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     vec![ConditionSpec::new("Ready", "True", reason, message)]
 }
 
-/// Work is going on or waits for another object; nobody has to do anything about this one.
+/// Returns `Ready=False` and `Reconciling=True`: work is in progress or waits for another object, with no action
+/// needed.
 pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     let message = message.into();
     vec![
@@ -51,7 +51,7 @@ pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<ConditionSpe
     ]
 }
 
-/// It goes no further unless somebody changes something.
+/// Returns `Ready=False` and `Stalled=True`: no progress is possible until a user changes something.
 pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     let message = message.into();
     vec![
@@ -60,7 +60,7 @@ pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
     ]
 }
 
-/// `wanted` as conditions; one whose status is unchanged keeps its time.
+/// Converts `desired` to conditions, keeping the transition time of each whose status is the same in `current`.
 pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Option<i64>, now: &Time) -> Vec<Condition> {
     let previous_time = |new: &ConditionSpec| {
         let found = current
@@ -81,24 +81,24 @@ pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Optio
         .collect()
 }
 
-/// Whether the condition `type_` is there and `True`.
+/// Whether the condition `type_` is present with status `True`.
 pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
     conditions
         .iter()
         .any(|condition| condition.type_ == type_ && condition.status == "True")
 }
 
-/// The reason of a `Delivered` condition. Where several apply, the later one is reported.
+/// The reason of a `Delivered` condition. If several apply, the last in this order is reported.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::EnumString, strum::IntoStaticStr, strum::VariantArray,
 )]
 pub(crate) enum DeliveryReason {
-    /// The change has only secrets, which no `ConfigMap` holds.
+    /// The change contains only secrets, which are never projected into a `ConfigMap`.
     NotProjected,
     Delivered,
-    /// The change also has secrets.
+    /// Delivered, except for the secrets in the change.
     PartlyProjected,
-    /// A stage ran no pod.
+    /// Delivered, but a stage had no pod to test the change on.
     Untested,
     /// Pods began to crash-loop after the bake.
     CrashLooping,
@@ -113,17 +113,17 @@ pub(crate) enum DeliveryReason {
 }
 
 impl DeliveryReason {
-    /// That of `condition`, if it is a `Delivered`.
+    /// Parses the reason of a `Delivered` condition; `None` for any other condition.
     pub(crate) fn from_condition(condition: &Condition) -> Option<Self> {
         condition.reason.parse().ok().filter(|_| condition.type_ == DELIVERED)
     }
 
-    /// Whether the condition is `True`.
+    /// Whether the `Delivered` condition is `True` with this reason.
     pub(crate) fn is_delivered(self) -> bool {
         matches!(self, Self::Delivered | Self::PartlyProjected | Self::Untested)
     }
 
-    /// Whether no later rollout changes it.
+    /// Whether the reason is terminal, so that no later rollout changes it.
     pub(crate) fn is_final(self) -> bool {
         self.is_delivered() || matches!(self, Self::NotProjected | Self::Replaced | Self::Undone)
     }
@@ -132,14 +132,14 @@ impl DeliveryReason {
         matches!(self, Self::Queued | Self::Baking | Self::Soaking | Self::RollingOut)
     }
 
-    /// Whether it makes its object `Stalled`. A crash loop after the bake does not: failing the sync of the configuration
-    /// would keep Argo CD and Flux from deploying the fix.
+    /// Whether this reason marks the object `Stalled`. A crash loop after the bake does not: failing the sync of the
+    /// configuration would keep Argo CD and Flux from deploying the fix.
     pub(crate) fn needs_attention(self) -> bool {
         matches!(self, Self::RolloutBlocked | Self::RolloutFailed)
     }
 }
 
-/// Reads a list of conditions as whether it has a `Delivered` that a rollout may still change.
+/// Deserializes a list of conditions into a flag: true if it has a `Delivered` condition that is not final.
 pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     #[derive(Deserialize)]
     struct Summary {
@@ -152,7 +152,7 @@ pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Resul
         .any(|found| found.r#type == DELIVERED && !found.reason.parse().is_ok_and(DeliveryReason::is_final)))
 }
 
-/// Now, in whole seconds, as Kubernetes stores it.
+/// Returns the current time truncated to seconds, the precision that Kubernetes stores.
 pub fn now() -> Time {
     let seconds = jiff::Timestamp::now().as_second();
     Time(jiff::Timestamp::from_second(seconds).unwrap_or_default())
@@ -177,7 +177,7 @@ mod tests {
         assert_eq!(third[0].last_transition_time, at(3));
     }
 
-    /// Argo CD and Flux judge these by the rules in `manifests/gitops`: `make gitops`.
+    /// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.
     #[test]
     fn committed_gitops_conditions_snapshot_is_current() {
         let at = Time(jiff::Timestamp::UNIX_EPOCH);

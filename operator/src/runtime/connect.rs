@@ -1,4 +1,5 @@
-//! From a reference to a courier for the cluster that it means, or the reason why there is none yet.
+//! Resolves a `clusterRef` or `namespaceRef` to a client for the cluster's nodes. If that is not possible yet, returns
+//! the reason and message for the object's condition instead.
 
 use std::sync::Arc;
 
@@ -13,22 +14,22 @@ pub use crate::compat::in_runtime_connect::*;
 use crate::error::{Error, NodeClientError, is_outage, with_causes};
 use crate::names::{ClusterNames, cluster_version, has_recorded_id};
 
-/// Reason of a condition: the cluster does not answer, or has no leader.
+/// Condition reason: the cluster is unreachable or has no leader.
 pub const CLUSTER_UNAVAILABLE: &str = "ClusterUnavailable";
 
-/// Reason of a condition: the `ConfigNamespace` that an object refers to does not exist.
+/// Condition reason: the referenced `ConfigNamespace` does not exist.
 pub(crate) const NAMESPACE_MISSING: &str = "NamespaceMissing";
 
-/// Whether a cluster can be talked to.
+/// Whether the operator can send commands to a cluster.
 #[derive(Clone, Debug)]
 pub enum Reachability {
-    /// There is a courier, for the cluster with this identity.
+    /// A client for the cluster's nodes, and the cluster ID.
     Ready(Box<OperatorClient>, String),
-    /// Something has to happen first: reason and message.
+    /// The cluster cannot be used yet; holds a condition reason and message.
     NotYet(&'static str, String),
 }
 
-/// Looks for the cluster that a config namespace refers to.
+/// Returns a client for the cluster `names`, provided that admission is enforced and the cluster is bootstrapped.
 pub async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Reachability, Error> {
     let (namespace, name) = (&names.namespace, &names.cluster);
     if let Some(violation) = context.guards.violation() {
@@ -45,13 +46,14 @@ pub async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Reach
     };
     Ok(match context.couriers.get(&cluster).await {
         Ok(node_client) => Reachability::Ready(Box::new(node_client), id),
-        // It says nothing about the cluster.
+        // An API server outage says nothing about the cluster, so retry instead of setting a condition.
         Err(NodeClientError::Read(error)) if is_outage(&error) => return Err(NodeClientError::Read(error).into()),
         Err(error) => Reachability::NotYet(CLUSTER_UNAVAILABLE, with_causes(&error)),
     })
 }
 
-/// The cluster as it was last seen if it exists in its own log, else as it is now: bad news must be true.
+/// Returns the cached cluster if it is bootstrapped. Otherwise reads it live, so that a stale cache cannot cause a
+/// false "missing" or "not ready".
 pub(crate) async fn find_cluster(
     context: &Context,
     namespace: &str,
@@ -68,9 +70,8 @@ pub(crate) async fn find_cluster(
         .map(Arc::new))
 }
 
-/// The way to the cluster of a config namespace.
+/// A client for the cluster that hosts a config namespace, with that namespace's path and revision.
 pub(crate) struct ClusterConnection {
-    /// Speaks with the cluster.
     pub client: OperatorClient,
     pub cluster_id: String,
     /// Path of the config namespace.
@@ -81,7 +82,7 @@ pub(crate) struct ClusterConnection {
 }
 
 impl ClusterConnection {
-    /// This way if the cluster has `version`, which `what` needs; else the reason and message for waiting.
+    /// Returns `self` if the cluster is at least at `version`, else a condition reason and message that name `feature`.
     pub(crate) fn require_version(self, version: u16, feature: &str) -> Result<Self, (&'static str, String)> {
         if self.cluster_version >= version {
             return Ok(self);
@@ -90,7 +91,7 @@ impl ClusterConnection {
     }
 }
 
-/// The reason and message for waiting, if the cluster has not reached `version`, which `what` needs.
+/// Returns a condition reason and message if the cluster is below the `version` that `feature` requires.
 pub(crate) async fn check_version(
     context: &Context,
     names: &ClusterNames,
@@ -112,7 +113,8 @@ fn version_too_old(version: u16, feature: &str) -> (&'static str, String) {
     ("ClusterVersionTooOld", message)
 }
 
-/// The way from an object in `namespace` to the config namespace `name`, or why there is none yet: reason and message.
+/// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error is a condition reason and
+/// message.
 pub(crate) async fn to_namespace(
     namespace: &str,
     name: &str,
@@ -145,7 +147,8 @@ fn revision(config_namespace: &ConfigNamespace) -> Option<i64> {
     config_namespace.status.as_ref().and_then(|status| status.revision)
 }
 
-/// The config namespace as it was last seen if it is declared, else as it is now: bad news must be true.
+/// Returns the cached `ConfigNamespace` if it is declared. Otherwise reads it live, so that a stale cache cannot cause
+/// a false "missing" or "not ready".
 async fn find_config_namespace(
     namespace: &str,
     name: &str,

@@ -1,4 +1,4 @@
-//! What every controller works with, and the two clients: one for watches, one with timeouts for everything else.
+//! The `Context` that all controllers and tasks share: API clients, caches, metrics and Event publishing.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -34,62 +34,62 @@ use crate::node_client::result_cache::ResultCache;
 use crate::telemetry::metrics::{ControllerKind, Metrics};
 use crate::uid_map::Forget;
 
-/// API group of `SecurityContextConstraints`, which give each Kubernetes namespace ids of its own.
+/// API group of `SecurityContextConstraints`, which assign each Kubernetes namespace its own UID and GID ranges.
 const OPENSHIFT_SECURITY: &str = "security.openshift.io";
-/// No call to the API server may take longer.
+/// Read and write timeout for API server requests other than watches.
 const API_TIMEOUT: Duration = Duration::from_secs(10);
-/// A condition holds up to 32 KiB, an Event's note 1 KiB.
+/// Kubernetes limits the note of an Event to 1 KiB.
 const MAX_NOTE_BYTES: usize = 1000;
 
 /// Shared by all controllers; cheap to clone.
 #[derive(Clone)]
 pub struct Context {
-    /// For calls: with timeouts, without hidden retries.
+    /// Client for requests other than watches; it has timeouts and no automatic retries.
     pub client: Client,
     /// Kubernetes namespace of the operator.
     pub namespace: String,
-    /// The only Kubernetes namespace to look after, if it is only one.
+    /// Restricts the operator to one Kubernetes namespace; `None` watches all.
     pub watched: Option<String>,
     /// Node image for new clusters that omit `spec.image`.
     pub node_image: String,
-    /// What the controllers have seen.
+    /// Informer caches of the watched objects.
     pub known: Stores,
-    /// Connections to clusters.
+    /// The operator's client for the nodes of each cluster.
     pub couriers: NodeClients,
-    /// Connection to admission, which signs stamps.
+    /// Client for the admission service, which signs stamps.
     pub admission: AdmissionClient,
-    /// Delays of objects that fail.
+    /// Retry backoff of each failing object.
     pub backoffs: Backoffs,
-    /// How the last look at each object went.
+    /// The latest reconcile of each object, for the debug page.
     pub looks: ReconcileLog,
-    /// What clusters have answered of late.
+    /// Recent results of node commands, cached so that a reconcile does not resend them.
     pub answers: ResultCache,
-    /// How namespaces are declared.
+    /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
     pub news: Revisions,
-    /// Requests that need nothing.
+    /// Requests whose status is up to date.
     pub settled: SyncedRequests,
-    /// Whose turn it is among requests.
+    /// The fair queue that paces request reconciles.
     pub turns: FairQueue,
-    /// What was applied last.
+    /// Digests of the resources last applied for each cluster.
     pub applied: AppliedCache,
-    /// Since when nodes have not answered.
+    /// How long each node has been unreachable.
     pub silences: UnreachableNodes,
-    /// Who issues the tokens of service accounts.
+    /// The cached issuer of `ServiceAccount` tokens.
     pub token_issuers: TokenIssuerCache,
-    /// Whether people's words may be relayed.
+    /// Whether admission is enforced, which is required before any request or review is relayed.
     pub guards: AdmissionGuards,
-    /// Counters.
     pub metrics: Metrics,
-    /// For a status in which nothing has changed but counts.
+    /// Rate limit for status updates in which only counters have changed.
     pub counts: RateLimiter,
-    /// Connections to Prometheus, for the checks of rollouts.
+    /// Prometheus client of each cluster, for rollout checks.
     pub(crate) prometheus: prometheus::Clients,
     assigns_pod_ids: Arc<OnceCell<bool>>,
     recorder: Recorder,
     event_limiter: RateLimiter,
 }
 
-/// A client for calls: each has a timeout, and what fails is tried again by the controllers, visibly.
+/// Builds the client for requests other than watches. It has timeouts and no retries, so failures reach the
+/// controllers.
 pub fn request_client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.default_retry = false;
@@ -101,7 +101,6 @@ pub fn request_client(config: &Config) -> kube::Result<Client> {
 }
 
 impl Context {
-    /// A context over `client`.
     pub fn new(client: Client, args: &RunArgs) -> anyhow::Result<Self> {
         let guards = AdmissionGuards::from_options(args.unguarded, &args.namespace)?;
         let reporter = Reporter {
@@ -135,7 +134,7 @@ impl Context {
         })
     }
 
-    /// Whether Kubernetes chooses users and groups of pods, and refuses others: `OpenShift` does. Asked once.
+    /// Whether the platform assigns the UIDs and GIDs of pods and rejects others, as `OpenShift` does. Queried once.
     pub async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
         let detect = async || {
             let found = self.client.list_api_groups().await?;
@@ -145,7 +144,7 @@ impl Context {
         cached.copied().map_err(Error::kubernetes("list the API groups"))
     }
 
-    /// All that is remembered of single objects.
+    /// Returns every cache that is keyed by object UID.
     fn uid_caches(&self) -> [&dyn Forget; 9] {
         [
             &self.backoffs.by_uid,
@@ -160,12 +159,12 @@ impl Context {
         ]
     }
 
-    /// The object is gone, or nothing more can happen to it: nothing about it is kept.
+    /// Evicts an object from all caches, once it is deleted or can no longer change.
     pub fn forget(&self, uid: &str) {
         self.uid_caches().into_iter().for_each(|cache| cache.forget(uid));
     }
 
-    /// Looks at `object` by `work`, and keeps how that went.
+    /// Runs `work` as one reconcile of `object`, and records its duration and result in the metrics and the debug page.
     pub async fn record_reconcile<K: Resource<DynamicType = ()>, T>(
         &self,
         (kind, object): (ControllerKind, &K),
@@ -179,7 +178,8 @@ impl Context {
         result
     }
 
-    /// Forgets every object that is gone: one made again under its name has another UID, and no controller misses the first.
+    /// Evicts all deleted objects from the caches. An object recreated under the same name has a new UID, and no
+    /// controller reports the old one as missing.
     pub fn evict_deleted_objects(&self) {
         let known = &self.known;
         let mut live_uids = HashSet::new();
@@ -190,7 +190,7 @@ impl Context {
         self.uid_caches().into_iter().for_each(|known| known.keep(&live_uids));
     }
 
-    /// Forgets the object that a controller found gone when it wanted to look at it again.
+    /// Evicts an object from the caches if `error` says that it was deleted before its reconcile.
     pub fn evict_if_not_found<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
         if let ControllerError::ObjectNotFound(deleted) = error {
             self.forget(deleted.extra.uid.as_deref().unwrap_or_default());
@@ -199,7 +199,7 @@ impl Context {
         }
     }
 
-    /// The objects of one kind that are looked after.
+    /// Returns an `Api` over the watched Kubernetes namespace, or over all namespaces.
     pub fn watched_api<K>(&self, client: &Client) -> Api<K>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
@@ -210,7 +210,6 @@ impl Context {
         }
     }
 
-    /// The objects of one kind in the Kubernetes namespace `namespace`.
     pub(crate) fn namespaced_api<K: Resource<DynamicType = (), Scope = NamespaceResourceScope>>(
         &self,
         namespace: &str,
@@ -218,8 +217,8 @@ impl Context {
         Api::namespaced(self.client.clone(), namespace)
     }
 
-    /// Publishes what happened to `object`. An Event that is lost is no reason to stop: it repeats what status says. So those of
-    /// a storm are left out beyond what is allowed.
+    /// Publishes an Event on `object`, best effort: Events only repeat the status, so failures are just logged and
+    /// Events over the rate limit are dropped.
     pub async fn publish_event<K: Resource<DynamicType = ()>>(&self, object: &K, spec: EventSpec) {
         if !self.event_limiter.try_acquire(Instant::now()) {
             self.metrics.record_dropped_event();
@@ -241,7 +240,7 @@ impl Context {
         }
     }
 
-    /// Tells on `object` why it is tried again and again: its owner does not read the operator's log.
+    /// Publishes a warning Event once `object` has failed repeatedly, because its owner cannot read the operator's log.
     pub async fn publish_failure_event<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
         if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < MAX_UNREPORTED_FAILURES {
             return;
@@ -256,22 +255,22 @@ impl Context {
     }
 }
 
-/// `ClusterRole` for where a cluster lives.
+/// `ClusterRole` that the operator needs in a Kubernetes namespace that hosts a cluster.
 pub const CLUSTER_HOST_ROLE: &str = "confman-cluster-host";
-/// `ClusterRole` for where published values are projected to, and schemas are read from.
+/// `ClusterRole` that the operator needs to write projections and read schema `ConfigMap`s.
 pub const PROJECTOR_ROLE: &str = "confman-projector";
-/// `ClusterRole` for where rollouts restart workloads.
+/// `ClusterRole` that the operator needs to restart workloads in rollouts.
 pub const ROLLOUT_ROLE: &str = "confman-rollout";
-/// `ClusterRole` for where the Secrets of webhooks are.
+/// `ClusterRole` that the operator needs to read webhook Secrets.
 pub const SECRET_READER_ROLE: &str = "confman-secret-reader";
 
-/// How to let the operator of `operator_namespace` work in the Kubernetes namespace `namespace`, as `role` says.
+/// Returns a condition message saying that the operator lacks `role` in `namespace`, with the command to grant it.
 pub fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &str) -> String {
     let command = role_binding_command(namespace, operator_namespace, role);
     format!("the operator has no RBAC permissions in this Kubernetes namespace. Grant them: {command}")
 }
 
-/// The command that gives the operator a `ClusterRole` in the Kubernetes namespace `namespace`, by a binding of the same name.
+/// Returns the `kubectl` command that binds the `ClusterRole` `role` to the operator in `namespace`.
 pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &str) -> String {
     format!(
         "kubectl -n {namespace} create rolebinding {role} --clusterrole={role} \
@@ -279,20 +278,19 @@ pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &st
     )
 }
 
-/// Something that happened to an object.
+/// The contents of a Kubernetes Event to publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventSpec {
-    /// Whether somebody should look.
+    /// Whether the Event's type is `Warning` rather than `Normal`.
     pub is_warning: bool,
-    /// One word.
+    /// Machine-readable reason in `CamelCase`.
     pub reason: String,
-    /// Who did what: Events of one object with the same reason are told apart by it, since the note is not compared.
+    /// Who did what. This keeps Events with the same object and reason distinct, since deduplication ignores the note.
     pub action: String,
-    /// A sentence.
+    /// Human-readable description.
     pub note: String,
 }
 
-/// A context that is shared.
 pub type SharedContext = Arc<Context>;
 
 #[cfg(test)]
@@ -301,7 +299,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A context whose API server never answers, and that server's socket.
+    /// Returns a context whose API server never responds, and the listener that stands in for that server.
     pub(crate) fn context_with_unresponsive_api() -> (Context, TcpListener) {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = listener.local_addr().expect("an address");

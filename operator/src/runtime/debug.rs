@@ -1,5 +1,5 @@
-//! What the operator is doing, as one JSON page: whether it leads, whether the guards are in place, and how the last look at each object
-//! ended. Nothing in it comes from a spec, a status, a Secret or the words of an error that may repeat them.
+//! The `/debug` JSON page: leadership, admission enforcement, and the latest reconcile of each object. It never
+//! includes text from a spec, a status or a Secret, nor error details that could quote them.
 
 use std::cmp::Reverse;
 use std::net::SocketAddr;
@@ -16,20 +16,19 @@ use super::backoff::BackoffState;
 use super::caches::reconciles::ReconcileState;
 use super::context::Context;
 
-/// Most objects on the page; those that fail come first.
+/// Failing objects sort first, so they are the last to be cut off.
 const MAX_OBJECTS: usize = 1000;
 
-/// The page.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct DebugPage {
-    /// Whether this process works, or waits for its turn.
+    /// Whether this replica holds the leader lease.
     leads: bool,
-    /// Why nothing that people write is relayed; none while all is as installed, and where nobody looks.
+    /// Why admission is not enforced, which stops all relaying. `None` if it is enforced, or is not being checked.
     not_guarded: Option<String>,
-    /// Publish requests that wait for their turn.
+    /// Number of publish requests in the queue.
     requests_waiting: usize,
-    /// Objects beyond those that are listed.
+    /// Number of objects omitted from `objects`.
     more: usize,
     objects: Vec<ObjectReport>,
 }
@@ -40,22 +39,22 @@ struct ObjectReport {
     kind: String,
     namespace: String,
     name: String,
-    /// For how long it is being looked at now.
+    /// Duration so far of the reconcile in progress, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     busy_milliseconds: Option<u128>,
-    /// `Done` or `Failed`; none before the first look has ended.
+    /// `Done` or `Failed`; `None` until the first reconcile has finished.
     #[serde(skip_serializing_if = "Option::is_none")]
     result: Option<&'static str>,
-    /// What failed.
+    /// The error of the last reconcile, redacted.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ended_seconds_ago: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     took_milliseconds: Option<u128>,
-    /// Looks in a row that failed, or found that another object must change first.
+    /// Consecutive reconciles that failed or had to wait for another object.
     tries: u32,
-    /// After which time it is tried again because of that.
+    /// Time until the backoff expires and the object is retried.
     #[serde(skip_serializing_if = "Option::is_none")]
     again_in_seconds: Option<u64>,
 }
@@ -81,7 +80,8 @@ impl ObjectReport {
     }
 }
 
-/// `GET /debug` of the process that works with `context`, for whoever may forward its port: the names of objects are not for every pod.
+/// Returns the `GET /debug` route. It serves loopback only, as through a port-forward, to hide object names from other
+/// pods.
 pub fn router(context: &Context) -> Router {
     let context = context.clone();
     let show = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
@@ -127,7 +127,7 @@ fn build_page(context: &Context) -> DebugPage {
     let leads = context.metrics.is_leading();
     DebugPage {
         leads,
-        // Who waits for its turn has not looked.
+        // A standby replica does not check admission enforcement.
         not_guarded: context.guards.violation().filter(|_| leads),
         requests_waiting: context.turns.queued(),
         more,
@@ -150,7 +150,7 @@ mod tests {
     use crate::runtime::args::RunArgs;
     use crate::telemetry::metrics::ControllerKind;
 
-    /// A value, a Secret, or a part of one.
+    /// Stands for a value or a Secret, which must never appear on the page.
     const SENSITIVE: &str = "open-sesame";
 
     #[derive(clap::Parser)]

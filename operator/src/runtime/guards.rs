@@ -1,5 +1,6 @@
-//! What guards our kinds in the API server: the policies, their bindings, the webhook, and the rules in the definitions of what
-//! people write. While one of them is missing or is not as it was installed, nothing that people write is relayed to the clusters.
+//! Tracks whether admission is enforced. The *guards* are the admission policies, their bindings, the webhook and the
+//! validation rules of the user-facing CRDs. While any is missing or altered, no request or review is relayed to a
+//! cluster. `tasks::guards` performs the periodic check.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,11 +14,11 @@ use parking_lot::RwLock;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-/// What is installed, the guards among it.
+/// The install manifest, from which the expected guards are read.
 const MANIFEST: &str = include_str!("../../../manifests/install.yaml");
-/// API group of policies, bindings and webhook.
+/// API group of the admission policies, their bindings and the webhook configuration.
 const ADMISSION_GROUP: &str = "admissionregistration.k8s.io";
-/// Definitions whose rules hold people off. Those of a `ConfmanCluster` catch mistakes of whoever operates it.
+/// CRDs whose validation rules are security controls. Those of `ConfmanCluster` only catch an admin's mistakes.
 const GUARDED_CRDS: [&str; 3] = [
     "confignamespaces.confman.io",
     "configsets.confman.io",
@@ -29,30 +30,30 @@ const MANIFEST_NAMESPACE: &str = "confman-system";
 /// Name of the `MutatingWebhookConfiguration`.
 pub(crate) const WEBHOOK_CONFIGURATION: &str = "confman-admission";
 
-/// Reason of a condition: nothing is relayed.
+/// Condition reason: nothing is relayed, because an admission policy, the webhook or a CRD is missing or altered.
 pub const NOT_ENFORCED: &str = "AdmissionNotEnforced";
 
-/// One object that must be there.
+/// An admission policy, binding, webhook configuration or CRD that must exist unaltered.
 #[derive(Debug)]
 pub(crate) struct GuardObject {
     pub(crate) kind: GroupVersionKind,
     pub(crate) name: String,
-    /// The whole object as it was installed.
+    /// The object as it appears in the install manifest.
     pub(crate) expected: Value,
 }
 
-/// What is known about the guards. Cheap to clone.
+/// The result of the latest check of the admission policies, the webhook and the CRDs. Clones share state.
 #[derive(Clone)]
 pub struct AdmissionGuards {
     pub(crate) expected: Arc<[GuardObject]>,
-    /// What is wrong with each that is not as it should be.
+    /// One message for each object that is missing or altered.
     pub(crate) violations: Arc<RwLock<Vec<String>>>,
     /// Kubernetes namespaces that the platform has excluded from the webhook.
     pub(crate) excluded_namespaces: Arc<RwLock<BTreeSet<String>>>,
 }
 
 impl AdmissionGuards {
-    /// Those of an installation in the Kubernetes namespace `namespace`; not looked at yet.
+    /// Expects the objects of an installation in `namespace`. Reports a violation until the first check.
     pub fn for_installation(namespace: &str) -> anyhow::Result<Self> {
         let mut installed = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&MANIFEST.replace(MANIFEST_NAMESPACE, namespace)) {
@@ -69,7 +70,7 @@ impl AdmissionGuards {
         })
     }
 
-    /// Nothing is watched: what stamps prove is left to the nodes alone.
+    /// Checks nothing, leaving stamp verification to the nodes alone.
     pub fn disabled() -> Self {
         Self {
             expected: Arc::new([]),
@@ -78,7 +79,7 @@ impl AdmissionGuards {
         }
     }
 
-    /// Those of an installation in `namespace`, or none if `unguarded`.
+    /// Returns `disabled` if `unguarded`, and otherwise the guards of an installation in `namespace`.
     pub(crate) fn from_options(unguarded: bool, namespace: &str) -> anyhow::Result<Self> {
         if unguarded {
             return Ok(Self::disabled());
@@ -86,12 +87,12 @@ impl AdmissionGuards {
         Self::for_installation(namespace).context("read what is installed")
     }
 
-    /// Like [`Self::enforcement`], for the objects in the Kubernetes namespace `namespace`.
+    /// Like [`Self::enforcement`], but also fails if the webhook excludes the Kubernetes namespace `namespace`.
     pub fn enforcement_in(&self, namespace: &str) -> Option<Result<(), String>> {
         (!self.expected.is_empty()).then(|| self.violation_in(namespace).map_or(Ok(()), Err))
     }
 
-    /// Why nothing from the Kubernetes namespace `namespace` may be relayed or signed, if so.
+    /// Returns why nothing from the Kubernetes namespace `namespace` may be relayed or signed, or `None` if it may.
     pub fn violation_in(&self, namespace: &str) -> Option<String> {
         self.violation().or_else(|| {
             self.excluded_namespaces.read().contains(namespace).then(|| {
@@ -103,12 +104,12 @@ impl AdmissionGuards {
         })
     }
 
-    /// Whether admission is enforced, or why not; none where nothing is watched.
+    /// Returns `Ok` if admission is enforced, `Err` with the cause if not, and `None` if checking is disabled.
     pub fn enforcement(&self) -> Option<Result<(), String>> {
         (!self.expected.is_empty()).then(|| self.violation().map_or(Ok(()), Err))
     }
 
-    /// Why nothing may be relayed; none where every guard was as it should be when last looked at.
+    /// Returns why nothing may be relayed, or `None` if every object was intact at the last check.
     pub fn violation(&self) -> Option<String> {
         let violations = self.violations.read();
         if violations.is_empty() {

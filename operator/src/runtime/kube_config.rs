@@ -1,14 +1,14 @@
-//! How the operator and admission find the API server.
+//! Loads the Kubernetes client configuration for the operator and admission.
 
 use anyhow::Context as _;
 use http::HeaderValue;
 use http::header::USER_AGENT;
 use kube::Config;
 
-/// Names the program in the API server's audit log; kube sends none by itself.
+/// `User-Agent` that identifies this binary in the API server's audit log; kube sends none by default.
 const OPERATOR_USER_AGENT: &str = concat!("confman-operator/", env!("CARGO_PKG_VERSION"));
 
-/// The configuration from the pod or the kubeconfig.
+/// Loads the in-cluster configuration or the kubeconfig, and adds the `User-Agent` header.
 pub(crate) async fn infer() -> anyhow::Result<Config> {
     let mut config = Config::infer().await.context("find the Kubernetes API server")?;
     config

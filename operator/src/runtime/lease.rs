@@ -1,7 +1,7 @@
-//! Leader election by a Lease. Two operators at once are harmless, since every command is idempotent; one is cheaper.
+//! Leader election with a Lease. It only saves work: every command is idempotent, so two active operators are harmless.
 //!
-//! A holder that cannot renew stops before others may take over. Clocks are not compared: a lease has ended when its
-//! record has not changed for its whole duration, on the monotonic clock of the one who waits.
+//! A holder that cannot renew stops before another replica may take over. Wall clocks are never compared: a lease has
+//! expired once its record has been unchanged for the lease duration, by the candidate's monotonic clock.
 
 use std::time::{Duration, Instant};
 
@@ -15,22 +15,22 @@ use tokio_util::sync::CancellationToken;
 pub const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// A holder that could not renew for so long stops.
+/// The holder gives up leadership after failing to renew for this long.
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// One call, of several within the deadline.
+/// Timeout of one attempt, short enough for several to fit within `RENEW_DEADLINE`.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Writes in one try, if others write in between.
+/// How many conflicting writes one attempt tolerates.
 const MAX_WRITE_ATTEMPTS: u32 = 3;
 
-/// A turn at leading.
+/// One replica's handle on the leader election Lease.
 #[derive(Clone)]
 pub struct LeaseLock {
     api: Api<Lease>,
     identity: String,
 }
 
-/// Why a try did not succeed.
+/// Why an attempt to acquire or renew the lease failed.
 #[derive(Debug, thiserror::Error)]
 enum LeaseError {
     #[error("the API server failed")]
@@ -41,14 +41,14 @@ enum LeaseError {
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 
-/// The record of another holder, and since when it has not changed.
+/// Another holder's lease record, and when it was first observed.
 struct ObservedRecord {
     spec: LeaseSpec,
     since: Instant,
 }
 
 impl LeaseLock {
-    /// The Lease in `namespace`, for `identity`. The client must not retry by itself: that would hide a lost lease.
+    /// `client` must not retry automatically, which would hide a lost lease.
     pub fn new(client: Client, namespace: &str, identity: &str) -> Self {
         Self {
             api: Api::namespaced(client, namespace),
@@ -56,7 +56,7 @@ impl LeaseLock {
         }
     }
 
-    /// Waits until this process leads; false when `stop` came first.
+    /// Waits until this replica holds the lease. Returns false if `stop` is cancelled first.
     pub async fn acquire(&self, stop: &CancellationToken) -> bool {
         let mut observed = None;
         loop {
@@ -78,11 +78,11 @@ impl LeaseLock {
         }
     }
 
-    /// Renews until `stop`; returns early when the lease is lost, which is before anybody else may take it.
+    /// Renews the lease until `stop` is cancelled. Returns early on losing it, before another replica can acquire it.
     pub async fn hold(&self, stop: &CancellationToken) {
         let mut renewed = Instant::now();
         loop {
-            // Others count from when the record was written: that was after the call began.
+            // Measure from before the request: other replicas measure from the write, which is later.
             let started = Instant::now();
             let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
             match tokio::time::timeout(remaining, self.try_acquire_or_renew(&mut None)).await {
@@ -104,7 +104,7 @@ impl LeaseLock {
         }
     }
 
-    /// Gives the lease back, so that another one can begin at once.
+    /// Releases the lease so that another replica can take over immediately.
     pub async fn release(&self) {
         let released = tokio::time::timeout(ATTEMPT_TIMEOUT, async {
             let lease = self.api.get(NAME).await?;
@@ -125,7 +125,7 @@ impl LeaseLock {
         }
     }
 
-    /// Takes or renews the lease; false if another one holds it.
+    /// Acquires or renews the lease, within `ATTEMPT_TIMEOUT`. Returns false if another replica holds it.
     async fn try_acquire_or_renew(&self, observed: &mut Option<ObservedRecord>) -> Result<bool, LeaseError> {
         tokio::time::timeout(ATTEMPT_TIMEOUT, self.try_write_lease(observed)).await?
     }
@@ -137,14 +137,14 @@ impl LeaseLock {
                 return Ok(false);
             }
             let record = self.desired_lease(lease.as_ref());
-            // The resource version makes sure that nobody else has taken it since it was read.
+            // The resource version guarantees that no other replica has acquired the lease since it was read.
             let written = match lease {
                 Some(_) => self.api.replace(NAME, &PostParams::default(), &record).await,
                 None => self.api.create(&PostParams::default(), &record).await,
             };
             match written {
                 Ok(_) => return Ok(true),
-                // Another one took it, or an earlier call of this one came late: the record says which.
+                // Another replica acquired it, or an earlier write of ours arrived late. Re-read to find out which.
                 Err(kube::Error::Api(status)) if status.code == 409 => {}
                 Err(error) => return Err(error.into()),
             }

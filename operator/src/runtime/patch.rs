@@ -1,4 +1,5 @@
-//! Writes a status, exactly: by server-side apply, what somebody else has put there would stay.
+//! Writes an object's status as a merge patch that also removes unexpected fields. Server-side apply would keep fields
+//! written by others.
 
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Resource, ResourceExt as _};
@@ -10,10 +11,10 @@ pub use crate::compat::in_runtime_patch::*;
 use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 
-/// The one field of a status that is not the operator's.
+/// The only status field that users write and the operator does not own.
 const REVIEWS_FIELD: &str = "reviews";
 
-/// Writes `new` over `old` as the status of `object`, if they differ. An object that is gone is left alone.
+/// Patches the status of `object` from `old` to `new` if they differ. Succeeds if the object has been deleted.
 pub async fn status<K, S>(api: &Api<K>, object: &K, old: Option<&S>, new: &S) -> Result<(), Error>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
@@ -26,7 +27,8 @@ where
     ignore_not_found(written).map(drop)
 }
 
-/// As [`status`]. Gives the version of the object that shows `new`, unless somebody else has written it since it was `read`.
+/// Like [`status`], but returns the resource version at which the object has the status `new`. Returns `None` if the
+/// object was deleted, or was modified by someone else after `read_version`.
 pub async fn status_with_version<K, S>(
     api: &Api<K>,
     object: &K,
@@ -55,7 +57,7 @@ async fn send_patch<K>(api: &Api<K>, object: &K, version: Option<String>, status
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
 {
-    // An object with another UID under this name is a conflict, not ours.
+    // Including the UID makes the patch conflict if the object was recreated under the same name.
     let mut patch = json!({"metadata": {"uid": object.uid()}, "status": status});
     if let Some(version) = version {
         patch["metadata"]["resourceVersion"] = version.into();
@@ -78,7 +80,7 @@ fn status_patch<S: Serialize>(old: Option<&S>, new: &S) -> Value {
     merge_patch_without_reviews(&old, serde_json::to_value(new).unwrap_or_default())
 }
 
-/// `new` as a merge patch (RFC 7386) of `old`, without the reviews.
+/// Returns the merge patch (RFC 7386) from `old` to `new`, leaving out the reviews.
 fn merge_patch_without_reviews(old: &Value, new: Value) -> Value {
     let mut patch = merge_patch(old, new);
     if let Some(members) = patch.as_object_mut() {
@@ -87,7 +89,7 @@ fn merge_patch_without_reviews(old: &Value, new: Value) -> Value {
     patch
 }
 
-/// `new` with null for what is no longer there, at every depth.
+/// Returns `new`, with null added at every depth for each field that only `old` has.
 fn merge_patch(old: &Value, new: Value) -> Value {
     let (Value::Object(old), Value::Object(new)) = (old, &new) else {
         return new;

@@ -1,4 +1,4 @@
-//! Evaluates the queries of checks against the Prometheus that a `ConfmanCluster` names, within limits of time, size and rate.
+//! Runs the queries of rollout checks against a cluster's Prometheus, with limits on time, response size and rate.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,21 +21,21 @@ use tokio::sync::Semaphore;
 use crate::error::with_causes;
 use crate::uid_map::UidMap;
 
-/// Limit for one query, and for its wait in the queue.
+/// Timeout of one query, and separately of its wait for a permit.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
-/// Queries to one cluster's Prometheus at a time.
+/// Per cluster.
 const MAX_CONCURRENT_QUERIES: usize = 8;
-/// A slot is used at most once in this time, which makes 20 queries a second.
+/// A query holds its permit for at least this long, which limits a cluster to 20 queries per second.
 const MIN_PERMIT_HOLD: Duration = Duration::from_millis(400);
-/// Resolution of a query over a range.
+/// Resolution of range queries.
 const STEP: &str = "15s";
-/// A client is built anew after this, with the token and CA that its Secret has then.
+/// Clients are rebuilt after this long, to pick up a changed token or CA from the Secret.
 const CLIENT_LIFETIME: Duration = Duration::from_mins(1);
-/// Longest error of Prometheus that is repeated.
+/// Error messages from Prometheus are truncated to this length.
 const MAX_ERROR_BYTES: usize = 300;
 
-/// A `PromQL` query over a range of time.
+/// A `PromQL` range query.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Query {
     pub(crate) promql: String,
@@ -43,14 +43,14 @@ pub(crate) struct Query {
     pub(crate) end: Timestamp,
 }
 
-/// The client of each cluster. Cheap to clone.
+/// Caches one Prometheus client per cluster. Cheap to clone.
 #[derive(Clone, Default)]
 pub(crate) struct Clients {
     pub(crate) by_cluster: UidMap<(Settings, Instant, Client)>,
 }
 
 impl Clients {
-    /// The client for `cluster`, or what is wrong with its settings.
+    /// Returns the client for `cluster`, or a message that explains what is wrong with `spec.prometheus`.
     pub(crate) async fn get(&self, cluster: &ConfmanCluster, kubernetes: &kube::Client) -> Result<Client, String> {
         let (uid, name) = (cluster.uid().unwrap_or_default(), cluster.name_any());
         let Some(settings) = &cluster.spec.prometheus else {
@@ -86,7 +86,7 @@ impl Clients {
     }
 }
 
-/// Queries one Prometheus.
+/// Rate-limited HTTP client for one Prometheus server.
 #[derive(Clone)]
 pub(crate) struct Client {
     http: reqwest::Client,
@@ -145,7 +145,7 @@ impl Client {
         Ok(Self { http, url, permits })
     }
 
-    /// Every value of every series of the result, or why there is none.
+    /// Returns all sample values of all series in the result, or an error message for the status.
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
         let permit = tokio::time::timeout(TIMEOUT, self.permits.clone().acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
@@ -186,7 +186,8 @@ impl Client {
     }
 }
 
-/// Only the `error` of a Prometheus response is repeated: another server's body is not for those who read the status.
+/// Extracts the sample values. Errors quote only Prometheus's `error` field, so that the body from some other server
+/// never leaks into a status.
 fn parse_values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
     let unexpected = || format!("Prometheus answers with status {status} and no query result");
     let response: Response = serde_json::from_slice(body).map_err(|_| unexpected())?;
@@ -243,7 +244,7 @@ mod tests {
         }
     }
 
-    /// Prometheus itself neither redirects nor floods; `make rollouts` queries a real one.
+    /// Uses a mock, since Prometheus sends neither redirects nor oversized bodies; `make rollouts` queries a real one.
     #[tokio::test]
     async fn client_sends_token_and_rejects_redirects_and_large_bodies() {
         let echo = async |headers: HeaderMap, RawQuery(query): RawQuery| {

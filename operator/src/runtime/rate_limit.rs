@@ -1,5 +1,5 @@
-//! How often something is told that may as well be told later, or not at all: a burst at once, and then so often a second. Each
-//! time is a call to the API server.
+//! A rate limiter for API server writes that can be delayed or dropped, such as Events. It allows a burst, then a
+//! steady rate.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,18 +8,18 @@ pub use crate::compat::in_runtime_rate_limit::*;
 use parking_lot::Mutex;
 
 const BURST: u32 = 100;
-/// Time in which one more is allowed.
+/// One token is added per interval.
 const REFILL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Allowed until it is used up, and again after a while. Cheap to clone.
+/// A token bucket of `BURST` tokens. Clones share the bucket.
 #[derive(Clone, Default)]
 pub struct RateLimiter {
-    /// When it would be whole again.
+    /// When the bucket will be full again; `None` until first use.
     full_at: Arc<Mutex<Option<Instant>>>,
 }
 
 impl RateLimiter {
-    /// Takes one of those that are allowed at `now`; false if there is none left.
+    /// Takes a token, or returns false if none is available at `now`.
     pub fn try_acquire(&self, now: Instant) -> bool {
         let mut full_at = self.full_at.lock();
         let next = full_at.unwrap_or(now).max(now) + REFILL_INTERVAL;

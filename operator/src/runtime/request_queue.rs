@@ -1,6 +1,8 @@
-//! Requests take turns: so many are looked at a second, and the config namespaces one after the other. Every other turn is for the
-//! one that has asked for the fewest, new requests first. So ten thousand at once neither flood the API server nor hold up a single
-//! one of another namespace, however many namespaces they are of.
+//! A fair queue that paces the reconciles of publish requests.
+//!
+//! Requests are grouped into lanes by config namespace and stage. Dispatch alternates between round-robin over the
+//! lanes and the namespace that has enqueued the fewest requests, new ones first. So a burst of ten thousand requests,
+//! over any number of namespaces, neither floods the API server nor delays a single request in another namespace.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -17,17 +19,15 @@ use tokio_util::sync::CancellationToken;
 use super::caches::request_summary::RequestSummary;
 pub use crate::compat::in_runtime_request_queue::*;
 
-/// Time between two turns. Each costs the API server a call that writes the object's status, and another one that reads the object
-/// where that is large or has reviews.
+/// Time between dispatches. Each reconcile costs a status write, plus a read if the object is large or has reviews.
 const DISPATCH_INTERVAL: Duration = Duration::from_millis(20);
-/// Turns that were called and have not begun: where the operator is slower than its pace, the others go on waiting here.
+/// Limit on requests that are dispatched but not yet started, so that a backlog stays in this queue.
 const MAX_DISPATCHED: usize = 16;
 
-/// Kubernetes namespace and name.
 type NamespacedName = (String, String);
 
-/// How far a request is. After a start those that were decided long ago are looked at too, and must not hold up what is new; and
-/// whoever asks for something wants to know that it has come in.
+/// A request's priority class. New requests come first, because their authors are waiting for confirmation. Decided
+/// ones come last, because all of them are reconciled again after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum RequestStage {
     New,
@@ -35,10 +35,10 @@ enum RequestStage {
     Decided,
 }
 
-/// Requests of one config namespace at one stage.
+/// Identifies the FIFO of the requests of one config namespace at one stage.
 type Lane = (NamespacedName, RequestStage);
 
-/// Who waits, and whose turn it is. Cheap to clone.
+/// Decides when each publish request may be reconciled. Clones share the queue.
 #[derive(Clone, Default)]
 pub struct FairQueue {
     state: Arc<Mutex<QueueState>>,
@@ -47,21 +47,22 @@ pub struct FairQueue {
 
 #[derive(Default)]
 struct QueueState {
-    /// Sorts of which some wait, in the order of their turns.
+    /// The non-empty lanes, in round-robin order.
     round_robin: VecDeque<Lane>,
-    /// Whether the next turn is for the config namespace that has asked for the fewest, as every other is; the first one is not.
+    /// Whether the next dispatch serves the namespace with the fewest requests. Flips on every dispatch; starts false.
     prefer_fewest: bool,
     queues: HashMap<Lane, VecDeque<ObjectRef<RequestSummary>>>,
-    /// Turns that a config namespace has asked for since none of it waited.
+    /// How many requests each config namespace has enqueued since its lanes were last empty.
     enqueue_counts: HashMap<NamespacedName, u64>,
-    /// Names of all that wait.
+    /// All queued requests, for deduplication.
     queued: HashSet<NamespacedName>,
-    /// Names of those whose turn it is.
+    /// Requests that have been dispatched and whose reconcile has not started yet.
     dispatched: HashSet<NamespacedName>,
 }
 
 impl FairQueue {
-    /// Whether it is this request's turn now. If not, it is called when it is.
+    /// Returns true if `request` has been dispatched and may be reconciled now. Otherwise enqueues it for a later
+    /// trigger.
     pub fn admit_or_enqueue(&self, request: &RequestSummary) -> bool {
         let namespace = request.namespace().unwrap_or_default();
         let name = (namespace.clone(), request.name_any());
@@ -85,27 +86,27 @@ impl FairQueue {
         false
     }
 
-    /// The request may have been called, and needs no turn any more.
+    /// Frees the dispatch slot of a request that no longer needs a reconcile.
     pub fn forget(&self, namespace: &str, name: &str) {
         let name = (namespace.to_owned(), name.to_owned());
         self.state.lock().dispatched.remove(&name);
     }
 
-    /// How many wait.
+    /// Returns the number of queued requests.
     pub fn queued(&self) -> usize {
         self.state.lock().queued.len()
     }
 
-    /// Calls one after the other by `bell`, until `stop`.
+    /// Sends one queued request to `trigger` per `DISPATCH_INTERVAL`, until `stop` is cancelled.
     pub async fn run_dispatcher(&self, trigger: UnboundedSender<ObjectRef<RequestSummary>>, stop: CancellationToken) {
         let mut ticker = tokio::time::interval(DISPATCH_INTERVAL);
-        // A late turn neither makes the next ones later nor brings them all at once.
+        // A late tick must neither shift the schedule nor cause a catch-up burst.
         ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let dispatching = async {
             loop {
                 ticker.tick().await;
                 if let Some(next) = self.dispatch_next() {
-                    // A controller that is gone needs no waking.
+                    // Sending fails only if the controller has stopped.
                     let _ = trigger.unbounded_send(next);
                 } else if self.state.lock().queues.is_empty() {
                     self.enqueued.notified().await;
@@ -239,7 +240,7 @@ mod tests {
             request.status.state = state.map(str::to_owned);
             request
         };
-        // Of each namespace one is new and one was reviewed, the last of twenty.
+        // Every namespace has both new and submitted requests; 2 of its 20 remain after the dispatches below.
         for number in 0..10_000 {
             let state = if number < 5_000 { None } else { Some("PendingReview") };
             let storm = in_stage(&format!("team-{}", number % 500), &number.to_string(), state);

@@ -1,5 +1,5 @@
-//! Who issues the tokens of `ServiceAccount`s here, as the API server says it. Nodes have no credential to ask with, so the operator
-//! writes it down for them.
+//! Discovers the issuer and keys of `ServiceAccount` tokens from the API server. Nodes have no Kubernetes credentials,
+//! so the cluster controller passes the result to them in a `ConfigMap`.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,27 +11,28 @@ use tokio::sync::Mutex;
 pub use crate::compat::in_runtime_service_accounts::*;
 use crate::error::with_causes;
 
-/// EKS rotates its keys weekly, and tokens of a new key may fail until nodes have it. A cluster that is made or an operator that starts waits for the first answer only.
+/// Short, because EKS rotates its keys weekly and tokens signed by a new key may fail until the nodes have that key. A
+/// new cluster or a starting operator waits only for the first response.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 
-/// An issuer and its public keys.
+/// An OIDC issuer of `ServiceAccount` tokens, with its public keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenIssuer {
-    /// `iss` of its tokens.
+    /// The `iss` claim of the tokens.
     pub issuer: String,
-    /// Its keys, as a JWKS.
+    /// The public keys, as a JSON Web Key Set.
     pub jwks: String,
 }
 
 impl TokenIssuer {
-    /// Whether Amazon EKS hosts it.
+    /// Whether the issuer is hosted by Amazon EKS.
     pub(crate) fn is_eks(&self) -> bool {
         let host = self.issuer.strip_prefix("https://").unwrap_or_default();
         host.starts_with("oidc.eks.") || host.starts_with("oidc-eks.")
     }
 }
 
-/// The issuer that the API server named last. Cheap to clone.
+/// Caches the issuer that the API server last reported. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct TokenIssuerCache {
     state: Arc<Mutex<CacheState>>,
@@ -45,7 +46,8 @@ struct CacheState {
 }
 
 impl TokenIssuerCache {
-    /// The issuer; none while the API server has never named one, which is no reason for a cluster to wait.
+    /// Returns the issuer, refreshing it when stale. `None` if discovery has never succeeded, which must not block a
+    /// cluster.
     pub async fn get(&self, client: &Client) -> Option<TokenIssuer> {
         let mut state = self.state.lock().await;
         if state.fetched_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL) {

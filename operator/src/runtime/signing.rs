@@ -1,4 +1,4 @@
-//! Turns the stamps that an object stores into stamps that its cluster accepts.
+//! Exchanges the MAC in a stored stamp for a signature from admission, so that the cluster accepts the stamp.
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::{RegisterStampKey, ReviewOf, ReviewRequest, StampKey};
@@ -14,11 +14,11 @@ use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::signing_api::SignRequest;
 use crate::stamp_keys;
 
-/// Reason of a condition: admission does not answer, or cannot sign for now.
+/// Condition reason: admission is unreachable or temporarily cannot sign.
 pub(crate) const ADMISSION_UNAVAILABLE: &str = "AdmissionUnavailable";
 const MAX_CAUSE_BYTES: usize = 700;
 
-/// Gets signatures for the stamps of one object.
+/// Obtains signatures from admission for the stamps of one object.
 pub(crate) struct StampSigner<'a> {
     context: &'a Context,
     client: &'a OperatorClient,
@@ -28,7 +28,7 @@ pub(crate) struct StampSigner<'a> {
 }
 
 impl<'a> StampSigner<'a> {
-    /// For `object`, whose cluster `courier` speaks with.
+    /// `client` must be connected to the cluster of `object`.
     pub(crate) fn new<K: Resource<DynamicType = ()>>(
         object: &K,
         client: &'a OperatorClient,
@@ -43,7 +43,7 @@ impl<'a> StampSigner<'a> {
         }
     }
 
-    /// Puts a signature into `stamp`, by a key that the cluster knows.
+    /// Replaces the MAC in `stamp` with a signature, and registers the signing key with the cluster if it is new.
     ///
     /// # Errors
     /// [`Error::Unsigned`] while admission cannot sign.
@@ -52,8 +52,8 @@ impl<'a> StampSigner<'a> {
             let reason = NOT_ENFORCED;
             return Err(Error::Unsigned { reason, message });
         }
-        // Release 0.1 stored signatures. Nodes know a governance stamp by its signature, so that is never replaced; the others are
-        // once their key is retired.
+        // Release 0.1 stored signatures instead of MACs. Nodes identify a governance stamp by its signature, so that is
+        // never replaced. Other stamps are re-signed once their key is retired.
         let is_signed = mac_of(stamp).is_none();
         if is_signed && S::KIND == GovernanceStatement::KIND {
             return Ok(CommandResult::Accepted(()));
@@ -75,17 +75,17 @@ impl<'a> StampSigner<'a> {
             CommandResult::Accepted(response) => response,
             CommandResult::Refused(reason, message) => return Ok(CommandResult::Refused(reason, message)),
         };
-        // After an upgrade a new key signs at once, perhaps before the cluster's controller has registered it.
+        // After an upgrade a new key signs immediately, possibly before the cluster controller has registered it.
         for key in stamp_keys::registrable_vouchers(response.vouchers, &cluster_keys) {
             let result = self.client.register_stamp_key(&RegisterStampKey { key }).await;
-            // If the key is refused, so is the stamp, which says more.
+            // Ignore a rejected key: the stamp will then be rejected too, with a more useful message.
             classify_response(result, "register a stamp key")?;
         }
         (stamp.key_id, stamp.signature) = (response.key_id, response.signature);
         Ok(CommandResult::Accepted(()))
     }
 
-    /// The same for the stamp of a review.
+    /// Like `sign`, for the stamp of a review. Does nothing for a review without a stamp.
     pub(crate) async fn sign_review(&self, command: &mut ReviewRequest) -> Result<CommandResult<()>, Error> {
         match &mut command.review {
             ReviewOf::Stamped(stamp) => self.sign(stamp.as_mut()).await,

@@ -1,5 +1,5 @@
-//! How the API server is watched. Each watch begins again after half a minute, so that one whose connection has frozen is not waited
-//! for, and one that fails holds the others of its controller up for two seconds only.
+//! Watch settings for the controllers. Each watch restarts every 30 s, so that a frozen connection is noticed, and a
+//! failed watch pauses its controller's other watches for only 2 s.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use kube::runtime::utils::Backoff;
 use kube::runtime::watcher;
 use kube::{Client, Config, Resource};
 
-/// The API server ends a watch after this.
+/// Server-side timeout of a watch.
 const WATCH_TIMEOUT_SECONDS: u32 = 30;
-/// Nothing at all is heard of a connection for so long: it is given up, and so is a list that does not come.
+/// A watch or list is abandoned after receiving no data for this long.
 const READ_TIMEOUT: Duration = Duration::from_secs(40);
-/// Pause of a controller after one of its watches has failed.
+/// How long a controller pauses after one of its watches fails.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// A client for watches and their lists.
+/// Builds the client for watches and their initial lists.
 pub fn client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.connect_timeout = Some(Duration::from_secs(5));
@@ -25,17 +25,17 @@ pub fn client(config: &Config) -> kube::Result<Client> {
     Client::try_from(config)
 }
 
-/// How a kind is watched.
+/// Returns the watcher configuration that all controllers use.
 pub fn config() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_TIMEOUT_SECONDS)
 }
 
-/// References to `objects`, by which a controller is triggered.
+/// Converts `objects` to the references that trigger a controller.
 pub(crate) fn object_refs<K: Resource<DynamicType = ()>>(objects: &[Arc<K>]) -> Vec<ObjectRef<K>> {
     objects.iter().map(|object| ObjectRef::from_obj(&**object)).collect()
 }
 
-/// The same pause after every failure: kube's own grows to half a minute, for all watches of a controller.
+/// A constant watch backoff. The default in kube grows to 30 s, and pauses all watches of a controller.
 pub struct ConstantBackoff;
 
 impl Iterator for ConstantBackoff {

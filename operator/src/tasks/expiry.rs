@@ -1,4 +1,5 @@
-//! Removes decided requests once their time is over, where their cluster says so. The record is in the log.
+//! Deletes finished `PublishRequest` objects after the TTL set in their cluster's spec. The cluster's log keeps the
+//! record.
 
 use std::time::Duration;
 
@@ -12,10 +13,10 @@ use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
 
-/// Most objects that are removed at once: the next look comes soon, and the API server has other work.
+/// Limits the load on the API server; the next run deletes the rest.
 const MAX_DELETES_PER_RUN: usize = 200;
 
-/// Removes what has been decided for longer than `cluster` keeps it.
+/// Deletes the requests of `cluster` that finished longer ago than its TTL. Does nothing without a TTL.
 pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
     let Some(ttl) = cluster.spec.requests.as_ref().and_then(Requests::ttl) else {
         return Ok(());
@@ -34,7 +35,7 @@ pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster
         let api = context.namespaced_api::<RequestSummary>(&namespace);
         match api.delete(&name, &params).await {
             Ok(_) => tracing::info!(namespace, name, "deleted an expired request"),
-            // Somebody was faster, or it has changed: then it is looked at again.
+            // Already deleted, or modified since it was cached; the next run checks again.
             Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => {}
             Err(error) => return Err(Error::kubernetes("remove a decided request")(error)),
         }

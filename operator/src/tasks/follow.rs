@@ -1,5 +1,6 @@
-//! Wakes controllers for what happens where they do not watch: changes in each cluster, over one stream, and `ConfigMap`s with
-//! projections and schemas. The controllers look again by themselves too; this is for speed.
+//! Triggers reconciles for changes that the controllers do not watch themselves: each cluster's change stream, and the
+//! `ConfigMap`s that hold projections and schemas. This only reduces latency, as the controllers also requeue
+//! periodically.
 
 mod changes;
 mod cluster;
@@ -25,19 +26,19 @@ use crate::runtime::caches::stores::Stores;
 use crate::runtime::context::SharedContext;
 use crate::runtime::watches;
 
-/// How often it is compared what to follow with what is followed. Nothing is called for that.
+/// How often the running watches are synced with the desired set. This reads only caches.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Something that one task follows.
+/// A source of changes, watched by one task.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum WatchSource {
-    /// The changes of a cluster.
+    /// The change stream of a cluster.
     Cluster(WatchedCluster),
     /// The `ConfigMap`s in a Kubernetes namespace.
     ConfigMaps(String),
 }
 
-/// Follows whatever namespaces refer to, until `stop`.
+/// Keeps one watch task running for each source that a `ConfigNamespace` refers to, until `stop` is cancelled.
 pub async fn run(client: Client, triggers: Triggers, context: SharedContext, stop: CancellationToken) {
     let mut running: BTreeMap<WatchSource, DropGuard> = BTreeMap::new();
     let mut ticker = tokio::time::interval(SYNC_INTERVAL);
@@ -67,7 +68,7 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
     }
 }
 
-/// What the namespaces that are declared refer to.
+/// Returns the clusters and `ConfigMap` namespaces that the cached `ConfigNamespace`s refer to.
 fn desired_sources(stores: &Stores) -> BTreeSet<WatchSource> {
     let mut sources = BTreeSet::new();
     for object in stores.namespaces.state() {
@@ -81,7 +82,7 @@ fn desired_sources(stores: &Stores) -> BTreeSet<WatchSource> {
     sources
 }
 
-/// Names of the `ConfigMap`s that `object` keeps or reads.
+/// Returns the names of the `ConfigMap`s that `object` projects into or reads its schema from.
 fn config_map_names(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
     let projections = object.spec.projections.iter();
     let schema = object.spec.schema.iter().flat_map(|schema| &schema.config_map_ref);
@@ -90,7 +91,7 @@ fn config_map_names(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
         .chain(schema.map(|reference| reference.name.as_str()))
 }
 
-/// Wakes the namespaces whose projections or schemas were changed by somebody.
+/// Triggers a `ConfigNamespace` whenever one of its projection or schema `ConfigMap`s changes.
 async fn watch_config_maps(namespace: &str, stores: &Stores, triggers: &Triggers, client: Client) {
     let api = Api::<PartialObjectMeta<ConfigMap>>::namespaced(client, namespace);
     let touched = watcher(api, watches::config()).default_backoff().touched_objects();

@@ -15,11 +15,10 @@ use crate::error::with_causes;
 use crate::runtime::guards::{AdmissionGuards, GuardObject};
 use crate::telemetry::metrics::Metrics;
 
-/// Time between two looks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl AdmissionGuards {
-    /// Looks again and again until `stop`, and says in the metrics what was seen.
+    /// Checks periodically until `stop` is cancelled, and exports the result as a metric.
     pub async fn watch(&self, client: &Client, metrics: &Metrics, stop: CancellationToken) {
         metrics.set_admission_intact(self.violation().is_none());
         while self.wait_and_check(client, &stop).await {
@@ -27,12 +26,12 @@ impl AdmissionGuards {
         }
     }
 
-    /// The same without metrics, as a task of its own.
+    /// Like `watch`, but without metrics and taking ownership, so that it can be spawned.
     pub(crate) async fn watch_in_background(self, client: Client, stop: CancellationToken) {
         while self.wait_and_check(&client, &stop).await {}
     }
 
-    /// Waits, then looks; false after `stop`.
+    /// Waits for `CHECK_INTERVAL`, then checks. Returns false if `stop` was cancelled.
     async fn wait_and_check(&self, client: &Client, stop: &CancellationToken) -> bool {
         let is_running = stop
             .run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL))
@@ -44,7 +43,7 @@ impl AdmissionGuards {
         is_running
     }
 
-    /// Looks once. What cannot be read for now is taken for what it was.
+    /// Compares every object with the manifest once. Keeps the previous result if the API server cannot be read.
     pub async fn check(&self, client: &Client) {
         let results = self.expected.iter().map(|guard| guard.check(client));
         let results: Result<Vec<_>, _> = futures::future::join_all(results).await.into_iter().collect();
@@ -82,14 +81,15 @@ impl AdmissionGuards {
 }
 
 impl GuardObject {
-    /// The Kubernetes namespaces that it leaves out, or what is wrong with it.
+    /// Returns the Kubernetes namespaces that this object excludes, or as the inner error how it differs from the
+    /// manifest.
     async fn check(&self, client: &Client) -> kube::Result<Result<BTreeSet<String>, String>> {
         let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&self.kind));
         let (kind, name) = (&self.kind.kind, &self.name);
         let mut found = match api.get_opt(name).await {
             Ok(Some(found)) => found,
             Ok(None) => return Ok(Err(format!("{kind} {name} is missing"))),
-            // It may be gone with the right to see it.
+            // The object may have been removed together with the permission to read it.
             Err(kube::Error::Api(status)) if status.code == 403 => {
                 return Ok(Err(format!("{kind} {name} cannot be read: {}", status.message)));
             }

@@ -21,7 +21,8 @@ use crate::runtime::context::Context;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
-/// Keeps the cluster's `Role` and `RoleBinding` in line with `namespaces`, which are those in force on the nodes.
+/// Syncs the cluster's port-forward `Role` and `RoleBinding` with the role holders in `namespaces`, as read from the
+/// nodes.
 pub(super) async fn grant_access(
     context: &Context,
     cluster: &ConfmanCluster,
@@ -48,14 +49,14 @@ pub(super) async fn grant_access(
         apply::<RoleBinding>(context, cluster, &name, binding).await
     };
     match applied.await {
-        // The installation opted out: its admins bind confman-reach-nodes themselves.
+        // The installation opted out of this permission; its admins bind `confman-reach-nodes` themselves.
         Err(kube::Error::Api(status)) if status.code == 403 => Ok(()),
         other => other.map_err(Error::kubernetes("let role holders port-forward")),
     }
 }
 
-/// RBAC subjects for the Kubernetes users and groups among `holders`, and for their aliases. Service accounts use the Service, and
-/// `system:` groups are too wide.
+/// Returns RBAC subjects for the Kubernetes users and groups among `holders`, and for their aliases. Service accounts
+/// are left out because they use the Service, and `system:` groups because they are too broad.
 fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTreeMap<String, String>) -> Vec<Value> {
     let mut holders: BTreeSet<_> = holders.cloned().collect();
     let is_holder = |person: &str| Principal::parse(person).is_ok_and(|person| holders.contains(&person));
@@ -74,7 +75,7 @@ fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTr
     holders.into_iter().filter_map(subject).collect()
 }
 
-/// Applies `object` unless its fields are stored already.
+/// Server-side applies `object`, unless the stored object already matches.
 async fn apply<K>(context: &Context, cluster: &ConfmanCluster, name: &str, mut object: Value) -> kube::Result<()>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Serialize,

@@ -1,5 +1,8 @@
-//! Finds by comparison what no longer exists: requests and namespaces in a cluster whose objects are gone. No finalizer
-//! holds an object back, and a deletion that nobody watched is found too.
+//! Periodic garbage collection. Compares each cluster's open requests and claimed namespaces with the Kubernetes
+//! objects, and withdraws or releases those whose object is gone. This needs no finalizers, and also catches deletions
+//! that the operator did not observe.
+//!
+//! The same loop updates the object metrics, grants port-forward access and removes expired requests.
 
 use std::time::Duration;
 
@@ -23,12 +26,10 @@ use crate::runtime::conditions;
 use crate::runtime::context::{Context, SharedContext};
 use crate::telemetry::metrics::{ControllerKind, ObjectHealth};
 
-/// Time between two comparisons.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Compares until `stop`.
 pub async fn run(context: SharedContext, stop: CancellationToken) {
-    // Until everything was listed, whatever is there looks gone.
+    // Until the caches have synced, every object would look deleted.
     if stop.run_until_cancelled(context.known.wait_until_ready()).await != Some(true) {
         return;
     }
@@ -39,7 +40,8 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     {
         context.evict_deleted_objects();
         update_metrics(&context);
-        // Who may delete an object is for the policies to say: without them a deletion is no word of anybody.
+        // The admission policies control who may delete an object. Without them, a deletion is not an authorized
+        // decision.
         if context.guards.violation().is_some() {
             continue;
         }
@@ -52,7 +54,8 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     }
 }
 
-/// Counts what waits, and how objects stand. How a request stands is for who made it.
+/// Updates the gauges for the request queue, object health and rollouts. Requests are left out: their state concerns
+/// the requester.
 fn update_metrics(context: &Context) {
     let (known, metrics) = (&context.known, &context.metrics);
     metrics.set_queued_requests(context.turns.queued());
@@ -90,7 +93,7 @@ where
     store.state().iter().map(|object| health(object)).collect()
 }
 
-/// Looks for each sort by itself: trouble with one must not keep the others.
+/// Runs each cleanup step for one cluster. A failure in one step is logged and does not block the others.
 async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
     let log_failure = |what: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
@@ -119,6 +122,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
     }
 }
 
+/// Withdraws open requests whose `PublishRequest` object has been deleted.
 async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorClient) -> Result<(), Error> {
     let mut open = Vec::new();
     for state in RequestState::ALL.into_iter().filter(|state| !state.is_final()) {
@@ -133,7 +137,7 @@ async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorCl
             .requests
             .get(&object)
             .is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
-        // What is not seen may just be new: only the API server knows.
+        // An object missing from the cache may just be new, so confirm with the API server.
         if is_cached || request_object_exists(context, &request, &uid).await? {
             continue;
         }
@@ -153,6 +157,7 @@ async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorCl
     Ok(())
 }
 
+/// Releases the claims of `ConfigNamespace` objects that have been deleted.
 async fn release_orphaned_namespaces(
     context: &SharedContext,
     cluster: &ConfmanCluster,
@@ -168,7 +173,7 @@ async fn release_orphaned_namespaces(
             name,
             uid: _,
         } = &claim;
-        // Another object under the same name takes the path over, or gives it up, when it is reconciled.
+        // A new object with the same name takes over or releases the path when it is reconciled.
         let object = ObjectRef::new(name).within(kubernetes_namespace);
         let cached = context.known.namespaces.get(&object);
         if cached.is_some_and(|object| refers_to(&object, cluster)) {
@@ -196,8 +201,8 @@ async fn release_orphaned_namespaces(
     Ok(())
 }
 
-/// Whether an object is about this cluster. One that was restored under another name beside the old one has claims of objects that are
-/// about the old one, and always will be.
+/// Returns whether `object` refers to `cluster`. A cluster restored under a new name, next to the original, holds
+/// claims of objects that will always refer to the original.
 fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
     ClusterNames::referred_to_by(object) == ClusterNames::for_cluster(cluster)
 }

@@ -1,4 +1,5 @@
-//! Logs: one JSON object a line on standard error, filtered by `CONFMAN_LOG` (default `info`, without what would show content).
+//! Sets up logging to standard error, filtered by `CONFMAN_LOG`. The default is `info`, without messages that could
+//! reveal object content.
 
 use std::io::IsTerminal as _;
 
@@ -6,18 +7,19 @@ use anyhow::Context as _;
 use tracing_subscriber::EnvFilter;
 
 const FILTER_VARIABLE: &str = "CONFMAN_LOG";
-/// The client of Kubernetes warns with the whole body of an answer that it cannot parse. Whoever wants to see that names it.
+/// kube-client logs the whole body of a response it cannot parse, as a warning. Suppress that unless the filter names
+/// `kube_client`.
 const BASE_DIRECTIVE: &str = "kube_client=error";
 
-/// Begins to log. People at a terminal get lines, machines get JSON.
+/// Installs the global subscriber: plain lines on a terminal, otherwise one JSON object per line.
 ///
 /// # Errors
-/// `CONFMAN_LOG` says nothing that can be understood.
+/// `CONFMAN_LOG` is not a valid filter.
 pub fn init() -> anyhow::Result<()> {
     let builder = tracing_subscriber::fmt()
         .with_env_filter(build_filter(&std::env::var(FILTER_VARIABLE).unwrap_or_default())?)
         .with_writer(std::io::stderr);
-    // A second call, in a test, keeps the first one's settings.
+    // Tests may call this twice; the first subscriber stays.
     let _ = if std::io::stderr().is_terminal() {
         builder.try_init()
     } else {

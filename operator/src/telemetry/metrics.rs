@@ -1,4 +1,4 @@
-//! Metrics of the operator, all with bounded labels: never a name of an object, a user or an error text.
+//! The operator's Prometheus metrics. All labels are bounded: none contains an object name, a user or an error message.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,34 +13,30 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 use strum::VariantArray;
 
-/// Content type of the exposition.
+/// Content type of the `/metrics` response.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
 
-/// A kind that a controller is for.
+/// The `kind` label: which controller or resource a sample is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
 pub enum ControllerKind {
-    /// `ConfmanCluster`.
     ConfmanCluster,
-    /// `ConfigNamespace`.
     ConfigNamespace,
-    /// `PublishRequest`.
     PublishRequest,
-    /// `ConfigSet`.
     ConfigSet,
     /// The rollouts and the watch of a `ConfigNamespace`.
     Rollout,
 }
 
-/// How a rollout or watch stands. The later one is the worse.
+/// The phase of a rollout or watch, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelValue, VariantArray)]
 pub(crate) enum RolloutPhase {
-    /// No change is on its way.
+    /// No change is in progress.
     Complete,
-    /// A change restarts pods, soaks or bakes.
+    /// A change is restarting pods, soaking or baking.
     Running,
-    /// A workload or check needs a person.
+    /// A workload or check needs manual intervention.
     Blocked,
     Failed,
 }
@@ -50,14 +46,14 @@ struct PhaseLabel {
     state: RolloutPhase,
 }
 
-/// How an object stands.
+/// The `state` label of the `objects` gauge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue, VariantArray)]
 pub enum ObjectHealth {
-    /// All is as it should be.
+    /// The `Ready` condition is true.
     Ready,
-    /// Work goes on, or people are waited for.
+    /// Work is in progress, or a review is pending.
     Pending,
-    /// It goes no further unless somebody changes something, or was looked at in vain again and again.
+    /// The object needs a change from a user, or its reconciles keep failing.
     Stalled,
 }
 
@@ -84,17 +80,16 @@ struct ReconcileLabels {
     result: ReconcileResult,
 }
 
-/// What Prometheus reads of a process. Cheap to clone.
+/// A shared registry that can be rendered for Prometheus. Cheap to clone.
 #[derive(Clone)]
 pub struct Exposition(Arc<Registry>);
 
 impl Exposition {
-    /// Of what `registry` has.
     pub fn new(registry: Registry) -> Self {
         Self(Arc::new(registry))
     }
 
-    /// The metrics as they are now.
+    /// Renders the current values in OpenMetrics text format.
     pub fn text(&self) -> String {
         let mut text = String::new();
         // Writing to a string does not fail.
@@ -103,10 +98,10 @@ impl Exposition {
     }
 }
 
-/// Every metric. Cheap to clone.
+/// Handles to all operator metrics. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    /// What Prometheus reads.
+    /// The registry that `/metrics` serves.
     pub exposition: Exposition,
     reconciles: Family<ReconcileLabels, Counter>,
     durations: Family<KindLabel, Histogram, fn() -> Histogram>,
@@ -168,7 +163,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// A reconcile of `kind` has ended.
+    /// Records the result and duration of one reconcile.
     pub fn record_reconcile(&self, kind: ControllerKind, succeeded: bool, duration: Duration) {
         let result = if succeeded {
             ReconcileResult::Done
@@ -181,17 +176,16 @@ impl Metrics {
             .observe(duration.as_secs_f64());
     }
 
-    /// An Event was not published.
+    /// Counts a Kubernetes Event that the rate limiter dropped.
     pub fn record_dropped_event(&self) {
         self.events_dropped.inc();
     }
 
-    /// How many requests wait for their turn.
     pub fn set_queued_requests(&self, count: usize) {
         self.queued_requests.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
-    /// How each object of `kind` stands.
+    /// Sets the `objects` gauge for `kind`, given the health of each object.
     pub fn set_object_health(&self, kind: ControllerKind, states: &[ObjectHealth]) {
         for &state in ObjectHealth::VARIANTS {
             let count = states.iter().filter(|health| **health == state).count();
@@ -200,7 +194,7 @@ impl Metrics {
         }
     }
 
-    /// The worst phase in each config namespace with rollouts or a watch.
+    /// Sets the `rollouts` gauge, given the worst phase in each config namespace that has rollouts or a watch.
     pub(crate) fn set_rollout_phases(&self, phases: &[RolloutPhase]) {
         for &state in RolloutPhase::VARIANTS {
             let count = phases.iter().filter(|phase| **phase == state).count();
@@ -209,17 +203,17 @@ impl Metrics {
         }
     }
 
-    /// Whether this process leads.
+    /// Records whether this process holds the leader Lease.
     pub fn set_leader(&self, is_leader: bool) {
         self.leader.set(i64::from(is_leader));
     }
 
-    /// Whether this process leads, as it said last.
+    /// Returns the value last passed to `set_leader`.
     pub fn is_leading(&self) -> bool {
         self.leader.get() == 1
     }
 
-    /// Whether policies, webhook and definitions are as installed.
+    /// Records whether the admission policies, webhook and CRDs are as installed.
     pub fn set_admission_intact(&self, is_intact: bool) {
         self.admission_intact.set(i64::from(is_intact));
     }

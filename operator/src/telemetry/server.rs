@@ -1,4 +1,4 @@
-//! The port for probes and Prometheus: `/healthz`, `/readyz`, `/metrics`, and what else a program shows there.
+//! The HTTP server for probes and Prometheus: `/healthz`, `/readyz`, `/metrics`, and any extra routes of the caller.
 
 use std::net::SocketAddr;
 
@@ -14,12 +14,13 @@ use tokio_util::sync::CancellationToken;
 use super::metrics::{self, Exposition};
 pub use crate::compat::in_telemetry_server::*;
 
-/// Serves until `stop`, `more` too. A process that waits for its turn to lead is alive and ready too.
+/// Serves the standard routes and `extra_routes` until `stop`. A standby that is not the leader also reports live and
+/// ready.
 pub async fn serve(listener: TcpListener, metrics: Exposition, extra_routes: Router, stop: CancellationToken) {
     serve_routes(listener, metrics, extra_routes, CancellationToken::new(), stop).await;
 }
 
-/// Serves until `stop`; from `leaving` on the process is no longer ready, and still alive.
+/// Serves until `stop`. Once `draining` is cancelled, `/readyz` fails while `/healthz` still succeeds.
 pub async fn serve_with_drain(
     listener: TcpListener,
     metrics: Exposition,

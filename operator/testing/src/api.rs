@@ -1,4 +1,4 @@
-//! Shorthands for what tests do to Kubernetes objects.
+//! Shorthands for reading, changing and waiting on Kubernetes objects in tests.
 
 use std::fmt::Debug;
 
@@ -11,10 +11,12 @@ use serde_json::{Value, json};
 
 use crate::wait::{ensure, eventually};
 
-/// More methods of [`Api`]. Those that return no `Result` fail the test when the API server refuses.
-#[expect(async_fn_in_trait, reason = "there is one implementation, and callers see it")]
+/// Test helpers for [`Api`]. Methods that do not return a `Result` panic on an API server error.
+#[expect(
+    async_fn_in_trait,
+    reason = "the only implementation is concrete, so callers can infer Send"
+)]
 pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
-    /// The API itself.
     fn api(&self) -> &Api<K>;
 
     /// Gets an object that must exist.
@@ -22,7 +24,7 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
         self.api().get(name).await.expect("it is there")
     }
 
-    /// Gets an object that need not exist.
+    /// Gets an object, or `None` if it does not exist.
     async fn find(&self, name: &str) -> Option<K> {
         self.api().get_opt(name).await.expect("it can be read")
     }
@@ -60,7 +62,7 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
         self.api().patch_status(name, &PatchParams::default(), &patch).await
     }
 
-    /// Waits until an object that must exist is as wanted.
+    /// Polls an existing object until `predicate` is true. `description` appears in the timeout message.
     async fn wait_until(&self, name: &str, description: &str, predicate: impl Fn(&K) -> bool) -> K {
         eventually(&format!("{name}: {description}"), async || {
             let object = self.must_get(name).await;
@@ -69,7 +71,7 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
         .await
     }
 
-    /// Waits until it has a condition that is as wanted, and gives its message.
+    /// Waits for a condition that satisfies `predicate`, and returns its message.
     async fn wait_message(&self, name: &str, description: &str, predicate: impl Fn(&Condition) -> bool) -> String {
         let find = |object: &K| conditions(object).into_iter().find(&predicate);
         let object = self
@@ -78,18 +80,18 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
         find(&object).expect("it was found before").message
     }
 
-    /// Waits until it has a condition with this reason, and gives its message.
+    /// Waits for a condition with this reason, and returns its message.
     async fn wait_reason(&self, name: &str, reason: &str) -> String {
         self.wait_message(name, reason, |found| found.reason == reason).await
     }
 
-    /// Waits until its condition `type_` has this status.
+    /// Waits until the object's condition `type_` has this status.
     async fn wait_condition(&self, name: &str, type_: &str, status: &str) -> K {
         let has_status = |object: &K| has_condition(&conditions(object), type_, status);
         self.wait_until(name, &format!("{type_}={status}"), has_status).await
     }
 
-    /// Waits until there is no such object.
+    /// Waits until the object no longer exists.
     async fn wait_gone(&self, name: &str) {
         let is_gone = async || ensure(self.find(name).await.is_none(), "still there");
         eventually(&format!("{name} is gone"), is_gone).await;
@@ -102,25 +104,25 @@ impl<K: Clone + Debug + DeserializeOwned + Serialize> ApiExt<K> for Api<K> {
     }
 }
 
-/// A JSON patch of these operations.
+/// Builds a JSON patch (RFC 6902) from an array of operations.
 pub fn json_patch(operations: Value) -> Patch<()> {
     Patch::Json(serde_json::from_value(operations).expect("a JSON patch"))
 }
 
-/// The conditions in the status of `object`.
+/// Returns `status.conditions` of any object; empty if there are none.
 pub fn conditions(object: &impl Serialize) -> Vec<Condition> {
     let found: Option<_> = serde_json::from_value(json!(object)["status"]["conditions"].take()).expect("conditions");
     found.unwrap_or_default()
 }
 
-/// Whether the condition `type_` has this status.
+/// Returns whether the condition `type_` has this status.
 pub fn has_condition(conditions: &[Condition], type_: &str, status: &str) -> bool {
     conditions
         .iter()
         .any(|found| found.type_ == type_ && found.status == status)
 }
 
-/// Asserts that `object` has a condition with this reason whose message contains `said`.
+/// Asserts that `object` has a condition with this reason whose message contains `fragment`.
 #[track_caller]
 pub fn assert_condition(object: &impl Serialize, reason: &str, fragment: &str) {
     let conditions = conditions(object);

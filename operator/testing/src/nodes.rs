@@ -1,4 +1,4 @@
-//! `confman-node` processes in the place of a cluster's pods, with the Secrets that the operator made.
+//! Runs `confman-node` processes in place of a cluster's pods, using the Secrets that the operator created.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,7 +15,7 @@ use kube::{Api, Client};
 
 use crate::wait::eventually;
 
-/// Where the nodes of one test are, and those that run. Cheap to clone; they end with the last clone.
+/// The addresses, files and processes of one test's nodes. Cheap to clone; dropping the last clone kills the processes.
 #[derive(Clone)]
 pub struct LocalNodes {
     inner: Arc<Inner>,
@@ -31,12 +31,12 @@ struct Inner {
 }
 
 impl LocalNodes {
-    /// Addresses for `count` nodes; none runs yet.
+    /// Reserves addresses for `count` nodes, without starting any.
     pub fn new(count: u8) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
         let inner = Inner {
             network: [20 + unique[0] % 200, unique[1]],
-            // Below the ephemeral ones, and not where a server on all addresses is likely.
+            // Below the ephemeral range, and above the ports where a server is likely to listen on all addresses.
             port: 10_000 + u16::from_be_bytes([unique[2], unique[3]]) % 20_000,
             count,
             spare_ports: AtomicU16::new(0),
@@ -46,7 +46,7 @@ impl LocalNodes {
         Self { inner: Arc::new(inner) }
     }
 
-    /// How many there can be.
+    /// The number of nodes that have an address, whether or not they run.
     pub fn count(&self) -> u8 {
         self.inner.count
     }
@@ -63,17 +63,16 @@ impl LocalNodes {
         (self.ip(253), self.inner.port + offset).into()
     }
 
-    /// Where clients reach the node `ordinal`.
+    /// Returns the client address of node `ordinal`.
     pub fn http_address(&self, ordinal: u8) -> SocketAddr {
         (self.ip(ordinal), self.inner.port).into()
     }
 
-    /// The client URL of the node `ordinal`.
     pub fn http_url(&self, ordinal: u8) -> String {
         format!("http://{}", self.http_address(ordinal))
     }
 
-    /// What tells the operator where they are.
+    /// Returns the node addresses that the operator should use instead of pod DNS names.
     pub fn address_overrides(&self, namespace: &str, cluster: &str) -> AddressOverride {
         let port = self.inner.port;
         let node = |ordinal| NodeAddress {
@@ -87,13 +86,13 @@ impl LocalNodes {
         }
     }
 
-    /// Puts the Secrets that pods of the cluster mount where the nodes look for them, once they are there, like a kubelet.
+    /// Waits for the cluster's Secrets, then writes those that its pods mount to the nodes' directory, like a kubelet.
     pub async fn mount_secrets(&self, client: &Client, namespace: &str, cluster: &str) {
         let (sets, secrets) = (
             Api::<StatefulSet>::namespaced(client.clone(), namespace),
             Api::<Secret>::namespaced(client.clone(), namespace),
         );
-        // It is made after the Secrets, and pods come after it.
+        // The operator creates the StatefulSet after the Secrets, and real pods would start only after that.
         let set = eventually("the StatefulSet and the nodes' Secret", async || {
             let set = sets.get_opt(cluster).await.ok().flatten();
             let nodes = secrets.get_opt(&format!("{cluster}-nodes")).await.ok().flatten();
@@ -117,19 +116,19 @@ impl LocalNodes {
         }
     }
 
-    /// Starts the node `ordinal` of the cluster with this id.
+    /// Starts node `ordinal` as a member of the cluster with this ID.
     pub fn start(&self, ordinal: u8, cluster_id: &str) {
         let child = self.command(ordinal, cluster_id).arg("run").spawn();
         self.running().insert(ordinal, child.expect("the node can be started"));
     }
 
-    /// Runs an init container of the node `ordinal` to its end; whether it did what it should.
+    /// Runs an init container command of node `ordinal` to completion, and returns whether it succeeded.
     pub fn run_init_container(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
         let status = self.command(ordinal, cluster_id).args(arguments).status();
         status.expect("the program can be run").success()
     }
 
-    /// Tells a node to stop, and waits until it has.
+    /// Sends SIGTERM to a node and waits for it to exit.
     pub fn stop(&self, ordinal: u8) {
         let Some(mut child) = self.running().remove(&ordinal) else {
             return;
@@ -139,12 +138,12 @@ impl LocalNodes {
         child.wait().expect("it ends");
     }
 
-    /// Empties the volume of a node that does not run.
+    /// Deletes the data directory of a stopped node.
     pub fn wipe_volume(&self, ordinal: u8) {
         let _ = std::fs::remove_dir_all(self.path(&format!("data-{ordinal}")));
     }
 
-    /// Ends every node and loses its volume.
+    /// Kills every node and wipes its volume.
     pub fn reset(&self) {
         self.inner.kill_all();
         (0..self.inner.count).for_each(|ordinal| self.wipe_volume(ordinal));
@@ -158,17 +157,17 @@ impl LocalNodes {
         self.inner.directory.path().join(name)
     }
 
-    /// What node `ordinal` has logged so far.
+    /// Returns everything that node `ordinal` has logged so far.
     pub fn log(&self, ordinal: u8) -> String {
         std::fs::read_to_string(self.path(&format!("log-{ordinal}"))).unwrap_or_default()
     }
 
-    /// Writes the entries of `secret` into `folder`, as a kubelet does when they change.
+    /// Writes the entries of `secret` into `directory`, as a kubelet does when they change.
     pub fn mount(&self, secret: &Secret, directory: &str) {
         let directory = self.path(directory);
         std::fs::create_dir_all(&directory).expect("the folder can be made");
         for (name, bytes) in secret.data.iter().flatten() {
-            // Replaced at once, as a kubelet does it: a node may be reading.
+            // Replace the file atomically, like a kubelet, because a node may be reading it.
             let staged = directory.with_extension(name);
             std::fs::write(&staged, &bytes.0).expect("the entry can be written");
             std::fs::rename(staged, directory.join(name)).expect("the entry can be put into its place");
@@ -237,7 +236,7 @@ impl Drop for Inner {
     }
 }
 
-/// Beside this test's own program, where Cargo puts it.
+/// Returns the path of `confman-node`, which Cargo builds into the directory above the test binary.
 fn node_binary() -> PathBuf {
     let test_binary = std::env::current_exe().expect("this program has a path");
     let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");

@@ -1,4 +1,5 @@
-//! The admission service as it is installed: manifests applied, two replicas on loopback, with their own rights only.
+//! Runs admission as installed: applies the manifests and serves two replicas on loopback, with only admission's own
+//! RBAC permissions.
 
 use std::net::TcpListener as StdListener;
 use std::path::{Path, PathBuf};
@@ -20,27 +21,27 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::wait::eventually;
 
-/// Label of Kubernetes namespaces that the webhook does not see here, to try the layers behind it alone.
+/// Namespace label that turns off the webhook in tests, so that the layers behind it can be tested alone.
 pub const WITHOUT_WEBHOOK: &str = "confman.test/without-webhook";
-/// Label of Kubernetes namespaces in which no policy is in force here.
+/// Namespace label that turns off the admission policies in tests.
 pub const WITHOUT_POLICIES: &str = "confman.test/without-policies";
 const REPLICAS: usize = 2;
 
 static SERVING: OnceCell<()> = OnceCell::const_new();
 
-/// Waits until everything is installed and admission answers.
+/// Installs the manifests on first use, and waits until admission is serving.
 pub async fn ensure_serving() {
     SERVING.get_or_init(start).await;
 }
 
-/// How to reach the API server as a ServiceAccount of ours.
+/// Returns a client configuration that impersonates the ServiceAccount `name` in `confman-system`.
 pub async fn service_account_config(name: &str) -> Config {
     let mut config = crate::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some(format!("system:serviceaccount:confman-system:{name}"));
     config
 }
 
-/// The webhooks that are registered.
+/// Returns the webhooks of the `confman-admission` configuration.
 pub async fn webhooks(client: &Client) -> Vec<MutatingWebhook> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let found = api.get("confman-admission").await.expect("it is installed");
@@ -61,7 +62,7 @@ async fn start() {
         if object["kind"] == "MutatingWebhookConfiguration" {
             point_webhooks_at(&mut object, &urls);
         }
-        // The definitions are there since the API server is.
+        // The CRDs were installed when the API server started.
         if object["kind"] != "CustomResourceDefinition" {
             if object["kind"] == "ValidatingAdmissionPolicyBinding" {
                 object["spec"]["matchResources"] =
@@ -81,7 +82,8 @@ async fn start() {
     eventually("the policies are in force", async || probe_last_policy(&client).await).await;
 }
 
-/// The API server takes policies up a moment after they are stored, all that it knows of at once: the last one tells.
+/// Probes the last policy in the manifest. The API server loads policies shortly after they are stored, all at once, so
+/// the others are then enforced too.
 async fn probe_last_policy(client: &Client) -> Result<(), String> {
     let keys: ConfigMap =
         serde_json::from_value(json!({"metadata": {"name": "confman-stamp-keys"}})).expect("a ConfigMap");
@@ -96,14 +98,14 @@ async fn probe_last_policy(client: &Client) -> Result<(), String> {
     }
 }
 
-/// A listener on a free loopback port.
+/// Binds a non-blocking listener to a free loopback port.
 pub fn listener() -> StdListener {
     let listener = StdListener::bind("127.0.0.1:0").expect("a port is free");
     listener.set_nonblocking(true).expect("a listener can be made so");
     listener
 }
 
-/// The replicas share the webhooks, by URL instead of by Service.
+/// Points the webhooks at the replicas' URLs in turn, instead of at the Service.
 fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
     let webhooks = configuration["webhooks"].as_array_mut().expect("it has webhooks");
     for (webhook, url) in webhooks.iter_mut().zip(urls.iter().cycle()) {
@@ -134,7 +136,7 @@ async fn apply(client: &Client, object: Value) {
         .expect("a manifest can be applied");
 }
 
-/// One replica, which knows the API server by its certificate.
+/// Runs one replica that accepts only the API server's client certificate.
 pub async fn replica(
     client: Client,
     listeners: (StdListener, StdListener),
@@ -147,7 +149,8 @@ pub async fn replica(
     run_replica(client, args, listeners, stop).await
 }
 
-/// The defaults, on loopback. The guards are not checked, since tests exempt some Kubernetes namespaces from them.
+/// Returns the default arguments on loopback. The self-check of policies and webhook is off, because tests exempt some
+/// namespaces from them.
 fn replica_args((webhook, observe): &(StdListener, StdListener)) -> AdmissionArgs {
     AdmissionArgs {
         namespace: "confman-system".to_owned(),
@@ -174,22 +177,22 @@ async fn run_replica(
     run_with_listeners(client, args, listeners, stop).await
 }
 
-/// A replica of one test that answers anybody, as in a default installation. It stops when dropped.
+/// A per-test replica that requires no client certificate, as in a default installation. Stops when dropped.
 pub struct UnauthenticatedReplica {
-    /// Where it listens.
+    /// Base URL of its webhook port.
     pub url: String,
     _stop: DropGuard,
 }
 
 impl UnauthenticatedReplica {
-    /// Starts one beside the shared replicas.
+    /// Starts a replica in addition to the shared ones. With `verify_installation`, it checks the policies and webhook.
     pub async fn start(verify_installation: bool) -> Self {
         let client =
             Client::try_from(service_account_config("confman-admission").await).expect("a client can be built");
         Self::start_with(client, listener(), |args| args.unguarded = !verify_installation)
     }
 
-    /// Starts one on `webhook`, with options that `adjust` has changed.
+    /// Starts a replica on `webhook`, after `adjust` has modified the default arguments.
     pub fn start_with(client: Client, webhook: StdListener, adjust: impl FnOnce(&mut AdmissionArgs)) -> Self {
         let (listeners, stop) = ((webhook, listener()), CancellationToken::new());
         let mut args = replica_args(&listeners);
@@ -202,7 +205,7 @@ impl UnauthenticatedReplica {
         }
     }
 
-    /// Posts `body` without any credential; the answer, or the text of the refusal.
+    /// Posts `body` without credentials. Returns the response, or the error text.
     pub async fn post(&self, path: &str, body: &Value) -> Result<Value, String> {
         let mut config = Config::new(self.url.parse().expect("a URL"));
         (config.accept_invalid_certs, config.default_retry) = (true, false);
@@ -212,7 +215,7 @@ impl UnauthenticatedReplica {
         response.map_err(|error| error.to_string())
     }
 
-    /// Asks for the signature of a stamp with this base64 `mac` in `object`.
+    /// Requests the signature for the stamp in `object` that has this base64 `mac`.
     pub async fn sign(&self, resource: &str, object: &Value, mac: &Value) -> Result<Value, String> {
         let metadata = &object["metadata"];
         let request =
@@ -220,8 +223,8 @@ impl UnauthenticatedReplica {
         self.post("/sign", &request).await
     }
 
-    /// The stamp that the webhook writes when told that `user` changes `old` (null: nothing) into `new`. `resource` may end in
-    /// `/status`.
+    /// Calls the webhook directly, claiming that `user` changes `old` (null for a creation) to `new`, and returns the
+    /// stamp it writes. `resource` may end in `/status`.
     pub async fn stamp(&self, user: &Value, resource: &str, old: &Value, new: &Value) -> Value {
         let (resource, sub_resource) = resource.split_once('/').unwrap_or((resource, ""));
         let review = json!({"request": {"uid": "u", "resource": {"resource": resource}, "subResource": sub_resource,
@@ -235,7 +238,7 @@ impl UnauthenticatedReplica {
     }
 }
 
-/// A key or certificate of the Kubernetes that runs.
+/// Returns the path of a key or certificate of the running API server.
 pub fn pki_path(file: &str) -> PathBuf {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube/cluster");
     let name = format!("operator-{}", std::process::id());
@@ -245,7 +248,7 @@ pub fn pki_path(file: &str) -> PathBuf {
     kubeconfig.parent().expect("it is in a folder").join("pki").join(file)
 }
 
-/// Both replicas, begun at the same moment; they outlive each test.
+/// Starts both shared replicas at the same moment, on a runtime that outlives individual tests.
 fn serve(config: &Config, listeners: Vec<(StdListener, StdListener)>) {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

@@ -1,4 +1,4 @@
-//! Waiting for a condition, never for a fixed time.
+//! Polling helpers, so that tests wait for a condition and never for a fixed time.
 
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 const TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Asks until it is so.
+/// Polls `probe` until it returns `Ok`. Panics with the last error after 90 seconds.
 pub async fn eventually<T, E: Debug>(description: &str, mut probe: impl AsyncFnMut() -> Result<T, E>) -> T {
     let deadline = Instant::now() + TIMEOUT;
     loop {
@@ -18,7 +18,7 @@ pub async fn eventually<T, E: Debug>(description: &str, mut probe: impl AsyncFnM
     }
 }
 
-/// For [`eventually`]: goes on waiting unless it `is_so`, with what is `seen` to show when patience ends.
+/// Turns a condition into a result for [`eventually`]. `observed` is shown if the wait times out.
 pub fn ensure<E>(condition: bool, observed: E) -> Result<(), E> {
     if condition { Ok(()) } else { Err(observed) }
 }

@@ -1,6 +1,9 @@
-//! What a test plays in: a Kubernetes namespace with a cluster, a config namespace, and people with different rights.
+//! The test fixture: a Kubernetes namespace with a cluster, a config namespace, and users with different permissions.
 //!
-//! ada edits and may approve, bob and cleo approve, dan edits only, mallory may do nothing, platform governs.
+//! - ada, bob and cleo may edit and approve. ada is the usual requester.
+//! - dan may only edit.
+//! - mallory may do nothing.
+//! - platform governs.
 
 use confman_api::internal::StampKey;
 use confman_api::stamp::{Signed, Statement};
@@ -26,13 +29,13 @@ use crate::wait::eventually;
 /// A well-formed digest that matches nothing.
 pub const DIGEST: &str = "sha256:00000000000000000000000000000000000000000000000000000000000000aa";
 
-/// The Kubernetes namespace of one test.
+/// The fixture of one test: its own Kubernetes namespace, with admission installed and roles bound.
 pub struct World {
-    /// Its name.
+    /// Name of the Kubernetes namespace.
     pub namespace: String,
 }
 
-/// What the API server said no with.
+/// Returns the message with which the API server denied a request. Panics if the request succeeded.
 pub fn expect_denial<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     let error = result.expect_err("it must be refused");
     let kube::Error::Api(status) = &error else {
@@ -41,14 +44,14 @@ pub fn expect_denial<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     status.message.clone()
 }
 
-/// Asserts that the API server said no, with a message that contains `said`.
+/// Asserts that the API server denied a request with a message that contains `fragment`.
 #[track_caller]
 pub fn assert_denied<T: std::fmt::Debug>(result: kube::Result<T>, fragment: &str) {
     let message = expect_denial(result);
     assert!(message.contains(fragment), "{fragment:?} is not in: {message}");
 }
 
-/// An approval of [`DIGEST`] by `user`, with `more` over what is usual.
+/// Builds an approval of [`DIGEST`] by `user`, with the fields in `overrides` replaced.
 pub fn review_json(user: &str, overrides: &Value) -> Value {
     let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
     for (field, value) in overrides.as_object().expect("fields") {
@@ -57,13 +60,13 @@ pub fn review_json(user: &str, overrides: &Value) -> Value {
     review
 }
 
-/// A valid spec.
+/// Returns a valid `PublishRequest` spec.
 pub fn valid_request_spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2"})
 }
 
 impl World {
-    /// With cluster and config namespace.
+    /// Creates a fixture with cluster `demo` and config namespace `payments`.
     pub async fn new() -> Self {
         let world = Self::empty().await;
         world.create_cluster().await;
@@ -71,7 +74,7 @@ impl World {
         world
     }
 
-    /// With people only.
+    /// Creates a fixture with role bindings only.
     pub async fn empty() -> Self {
         ensure_serving().await;
         let client = crate::kubernetes::client("admin").await;
@@ -88,7 +91,7 @@ impl World {
         world
     }
 
-    /// Waits until the API server knows that `user` may `verb` our `resource` here: it takes roles up a moment after they are stored.
+    /// Waits until `user` may `verb` the Confman `resource` here. RBAC takes effect shortly after a binding is stored.
     async fn wait_for_permission(&self, user: &str, verb: &str, resource: &str) {
         let access_review = json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": {
             "namespace": self.namespace, "group": "confman.io", "resource": resource, "verb": verb}}});
@@ -102,14 +105,14 @@ impl World {
         .await;
     }
 
-    /// Where the API server does not call the webhook.
+    /// Creates an empty fixture in which the API server skips the webhook.
     pub async fn without_webhook() -> Self {
         let world = Self::empty().await;
         world.bypass_webhook().await;
         world
     }
 
-    /// Turns the webhook off here, and waits until the API server has noticed: a policy then refuses unstamped requests.
+    /// Turns the webhook off here, and waits until the API server has noticed: a policy then denies unstamped requests.
     pub async fn bypass_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, json!("true")).await;
         let probe = json!({"metadata": {"name": "probe"}, "spec": valid_request_spec()}).to_string();
@@ -134,7 +137,7 @@ impl World {
         api.merge(&self.namespace, &label).await.expect("it can be labelled");
     }
 
-    /// Gives `people` a role of the whole Kubernetes here.
+    /// Binds the `ClusterRole` `role` to `users` in this namespace.
     pub async fn bind_role(&self, role: &str, users: &[&str]) {
         let subjects: Vec<_> = users
             .iter()
@@ -145,7 +148,8 @@ impl World {
         self.api::<RoleBinding>("admin").await.must_create(binding).await;
     }
 
-    /// Lets somebody write config namespaces and clusters here, status too, but not govern or manage.
+    /// Lets `user` write config namespaces and clusters here, including status, but without the verbs `govern` and
+    /// `manage`.
     pub async fn grant_write_access(&self, user: &str) {
         let role = json!({"metadata": {"name": "writer"}, "rules": [{"apiGroups": ["confman.io"], "verbs": ["get", "create",
             "update", "patch", "delete"], "resources": ["confignamespaces", "confignamespaces/status", "confmanclusters",
@@ -166,14 +170,14 @@ impl World {
             .expect("platform may make clusters");
     }
 
-    /// The spec of the sample `ConfigNamespace`.
+    /// Returns the spec of the sample `ConfigNamespace`.
     pub fn payments_spec() -> Value {
         json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments",
             "roles": {"editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
             "workflow": {"requireApproval": true, "minApprovers": 1}})
     }
 
-    /// The API of this namespace, as `user`.
+    /// Returns the API for this namespace, authenticated as `user`.
     pub async fn api<K>(&self, user: &str) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
@@ -181,7 +185,7 @@ impl World {
         Api::namespaced(crate::kubernetes::client(user).await, &self.namespace)
     }
 
-    /// The same as the operator.
+    /// Returns the API for this namespace, authenticated as the operator.
     pub async fn operator_api<K>(&self) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
@@ -190,7 +194,8 @@ impl World {
         Api::namespaced(client, &self.namespace)
     }
 
-    /// Runs an operator for this Kubernetes namespace, with the rights of the installed one, until the handle is dropped.
+    /// Runs an operator for this Kubernetes namespace, with the installed operator's permissions, until the handle is
+    /// dropped.
     pub async fn run_operator(&self, nodes: &LocalNodes, unguarded: bool) -> AbortOnDropHandle<anyhow::Result<()>> {
         let operator = "system:serviceaccount:confman-system:confman-operator";
         self.bind_role("confman-cluster-host", &[operator]).await;
@@ -207,7 +212,7 @@ impl World {
         AbortOnDropHandle::new(tokio::spawn(operating))
     }
 
-    /// Starts the only node of the cluster `demo`, once the operator has made its Secrets.
+    /// Starts the only node of cluster `demo`, once the operator has created its Secrets.
     pub async fn start_node(&self, nodes: &LocalNodes) {
         let cluster = self.api::<ConfmanCluster>("admin").await.must_get("demo").await;
         let client = crate::kubernetes::client("admin").await;
@@ -215,19 +220,19 @@ impl World {
         nodes.start(0, &cluster.metadata.uid.expect("it is stored"));
     }
 
-    /// Has platform create the sample `ConfigNamespace`.
+    /// Creates the sample `ConfigNamespace` as platform.
     pub async fn create_payments(&self) {
         let created = self.create("platform", "confignamespaces", "payments", Self::payments_spec());
         created.await.expect("platform governs");
     }
 
-    /// Makes an object as `user`, from the bytes that a person would send.
+    /// Creates an object as `user` from raw JSON, bypassing the typed client.
     pub async fn create(&self, user: &str, plural: &str, name: &str, spec: Value) -> kube::Result<Value> {
         let text = json!({"metadata": {"name": name}, "spec": spec}).to_string();
         self.post(user, plural, text, "").await
     }
 
-    /// Posts the text of an object.
+    /// Posts the JSON `text` of an object as `user`, adding `apiVersion` and `kind`.
     pub async fn post(&self, user: &str, plural: &str, text: String, query: &str) -> kube::Result<Value> {
         let kind = match plural {
             "confmanclusters" => "ConfmanCluster",
@@ -258,34 +263,34 @@ impl World {
         warnings.map(|text| text.to_str().expect("text")).collect()
     }
 
-    /// Makes a request as `user`.
+    /// Creates a valid `PublishRequest` as `user`.
     pub async fn submit(&self, user: &str, name: &str) -> PublishRequest {
         let created = self.create(user, "publishrequests", name, valid_request_spec()).await;
         serde_json::from_value(created.expect("it is admitted")).expect("a request")
     }
 
-    /// Makes a request of ada's that the cluster has accepted, as the operator says.
+    /// Creates a request as ada, and sets its status as if the cluster had accepted it.
     pub async fn create_accepted_request(&self, name: &str) -> PublishRequest {
         self.submit("ada", name).await;
         self.set_status(name, json!({"state": "PendingReview", "digest": DIGEST}))
             .await
     }
 
-    /// The operator writes status.
+    /// Merges `status` into a request's status, as the operator.
     pub async fn set_status(&self, name: &str, status: Value) -> PublishRequest {
         let api = self.operator_api().await;
         let written = api.merge_status(name, &json!({"status": status})).await;
         written.expect("the operator may write status")
     }
 
-    /// Changes status as `user`, by JSON patch.
+    /// Applies a JSON patch to a request's status, as `user`.
     pub async fn patch_status(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
         let api = self.api::<PublishRequest>(user).await;
         api.patch_status(name, &PatchParams::default(), &json_patch(patch))
             .await
     }
 
-    /// Adds a review as `user`, with `more` over what is usual.
+    /// Adds an approval as `user`, with the fields in `overrides` replaced.
     pub async fn add_review(&self, user: &str, name: &str, overrides: Value) -> kube::Result<PublishRequest> {
         self.api(user)
             .await
@@ -293,8 +298,8 @@ impl World {
             .await
     }
 
-    /// Has admission sign a stamp of the object `name`, as the operator does; the signed stamp, or why there is none. Asserts that
-    /// only the signed one verifies.
+    /// Asks admission to sign a stamp of object `name`, as the operator does. Returns the signed stamp or the rejection
+    /// message, and asserts that only the signed stamp verifies.
     pub async fn sign<S: Statement + Clone>(
         &self,
         resource: &str,
@@ -323,7 +328,7 @@ impl World {
         Ok(signed)
     }
 
-    /// The public key that stamps verify with.
+    /// Returns the public key that verifies stamps.
     pub async fn stamp_key(&self) -> StampKey {
         let client = crate::kubernetes::client("admin").await;
         let api = Api::<ConfigMap>::namespaced(client, "confman-system");

@@ -1,5 +1,5 @@
-//! Access reviews carry the user's `extra`, by which the authorizers of GKE and AKS decide. RBAC ignores it, so a stand-in plays such an
-//! authorizer.
+//! Access reviews must carry the user's `extra`, which the GKE and AKS authorizers rely on. RBAC ignores it, so a mock
+//! authorizer stands in.
 
 use axum::{Json, Router};
 use confman_operator::admission::{Lookup, UserInfo};

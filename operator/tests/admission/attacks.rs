@@ -1,4 +1,5 @@
-//! What people try who have a right to the API server and none to decide. `docs/security/threat-model.md` names each of these tests.
+//! Attacks by users who can reach the API server but may not decide on requests. `docs/security/threat-model.md` names
+//! each of these tests.
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
@@ -17,7 +18,7 @@ fn approval_by(reviewer: &str) -> Value {
     world::review_json(reviewer, &json!({}))
 }
 
-/// Server-side apply of this status.
+/// Builds a server-side apply patch for this status.
 fn status_apply_patch(name: &str, status: &Value) -> Patch<Value> {
     Patch::Apply(
         json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": name},
@@ -210,7 +211,7 @@ async fn labels_cannot_exempt_objects_from_admission() {
             LabelSelector::default(),
             "{name}"
         );
-        // The label with a namespace's name is the API server's own.
+        // This label is safe to select on, because the API server sets it itself.
         let namespace_labels = matched
             .namespace_selector
             .unwrap_or_default()

@@ -1,5 +1,6 @@
-//! Every field of every kind refuses what its definition does not allow, and the refusal names it. The cases are made from the
-//! definitions, so that a new field is tried too. What contradicts itself or what is stored is a table of its own.
+//! Checks that every CRD field rejects invalid values with an error that names the field. The cases are generated from
+//! the CRD schemas, so new fields are covered automatically. Contradictory specs and immutable fields have their own
+//! tables.
 
 use confman_api::webhook::Network;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -8,16 +9,16 @@ use confman_operator_testing::world::{DIGEST, World, expect_denial, valid_reques
 use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
-/// A spec with one mistake, and the field that the refusal must name.
+/// A spec with one invalid value, and the field that the error must name.
 struct Case {
     field: String,
     spec: Value,
 }
 
-/// Puts a value into its place in a spec.
+/// Embeds a field's value in a complete spec.
 type Embed<'a> = &'a dyn Fn(Value) -> Value;
 
-/// Every mistake that `schema` knows, at `field` and below.
+/// Generates a case for every constraint of `schema`, at `field` and below.
 fn collect_cases(schema: &Value, field: &str, embed: Embed<'_>, cases: &mut Vec<Case>) {
     let mut add = |field: &str, spec| {
         let field = field.to_owned();
@@ -61,7 +62,7 @@ fn string_items(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// Values of `schema` that break one of its limits each.
+/// Returns values that each violate one constraint of `schema`.
 fn invalid_values(schema: &Value) -> Vec<Value> {
     let mut wrong = match schema["type"].as_str() {
         Some("string") => vec![json!(5)],
@@ -79,7 +80,7 @@ fn invalid_values(schema: &Value) -> Vec<Value> {
     wrong
 }
 
-/// The smallest value that `schema` allows for the field `name`.
+/// Returns the smallest value that `schema` allows for the field `name`.
 fn minimal_value(schema: &Value, name: &str) -> Value {
     match schema["type"].as_str() {
         Some("object") => {
@@ -110,7 +111,7 @@ fn minimal_value(schema: &Value, name: &str) -> Value {
     }
 }
 
-/// An item that differs from the others of its list.
+/// Returns a list item made unique by `number`.
 fn unique_item(schema: &Value, number: u64) -> Value {
     let mut item = minimal_value(schema, "");
     if let Some(fields) = item.as_object_mut() {
@@ -125,13 +126,13 @@ fn unique_item(schema: &Value, number: u64) -> Value {
     item
 }
 
-/// Tries every mistake in the spec of `K` over a valid one, which may depend on the field.
+/// Tries every invalid value in the spec of `K`. `valid` returns the valid base spec for a given field.
 async fn assert_invalid_fields_denied<K: CustomResourceExt>(world: &World, user: &str, valid: impl Fn(&str) -> Value) {
     let crd = serde_json::to_value(K::crd()).expect("a definition is JSON");
     let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
     let mut cases = Vec::new();
     for (name, below) in schema["properties"].as_object().expect("fields") {
-        // Whose stamp that is and who may write it is tried elsewhere.
+        // Other tests cover who may write the requester stamp.
         if name == "requestedBy" {
             continue;
         }
@@ -415,7 +416,7 @@ async fn invalid_network_settings_are_denied() {
     }
 }
 
-/// `spec` with the fields of `more`; null takes one away.
+/// Returns `spec` with the fields of `overrides` replaced; null removes a field.
 fn with_overrides(mut spec: Value, overrides: Value) -> Value {
     let fields = spec.as_object_mut().expect("fields");
     if let Value::Object(overrides) = overrides {

@@ -1,4 +1,4 @@
-//! Changing who is in charge of a cluster, who is who and who declares what: stamped like the governance of a namespace.
+//! Changes to a cluster's root admins, identity and delegations are stamped, like the governance of a namespace.
 
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
@@ -45,7 +45,7 @@ async fn cluster_governance_change_is_stamped_and_stamp_persists() {
     let governance = translate::cluster_governance(&changed.spec).expect("it is valid");
     assert_eq!(statement.governance_digest, governance.digest());
 
-    // What is left out, forged or said again is what it was.
+    // The stored stamp is kept if an update omits, forges or repeats it.
     let mut bare = changed.clone();
     bare.metadata.annotations = None;
     bare.spec.image = "localhost/confman-node:next".to_owned();
@@ -103,7 +103,8 @@ async fn approval_in_adopted_cluster_binds_original_object_uid() {
     assert_eq!(signed_for, first);
 }
 
-/// Has those who may not, and one who may, agree; the UID that the stamp names, and that of the object.
+/// Tries to approve a cluster loosening as unauthorized users, then as admin. Returns the UID in the review stamp and
+/// the object's UID.
 async fn approve_cluster_loosening(world: &World) -> (String, String) {
     let operator = world.operator_api::<ConfmanCluster>().await;
     let pending = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",

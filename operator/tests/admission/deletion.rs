@@ -1,4 +1,5 @@
-//! Deleting: a request by its requester or by who could reject it, a declaration by who governs, everything by Kubernetes itself.
+//! Who may delete what: a request by its requester or an approver, a `ConfigNamespace` by a user who governs it, and
+//! everything by Kubernetes itself.
 
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;

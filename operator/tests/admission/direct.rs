@@ -1,5 +1,6 @@
-//! Anybody can call the webhook of a default installation, in any name. What they get is signed only once it is stored, and the
-//! policies let only the named user store it. The API server skips the webhook here, which would overwrite the stamps.
+//! In a default installation anyone can call the webhook directly, in any user's name. The resulting stamp is signed
+//! only once it is stored, and the policies let only the named user store it. The API server skips the webhook in these
+//! tests, because it would overwrite the stamps.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,10 +15,10 @@ use kube::{Api, Client};
 use serde_json::{Value, json};
 
 const NOT_STORED: &str = "has not stored this stamp";
-/// Needs escaping in JSON, and looks like the end of the list.
+/// A group name that needs JSON escaping and looks like the end of a list.
 const ODD_GROUP: &str = r#"a\"],"ü"#;
 
-/// A world with ada's open request `open`, and a replica to call.
+/// Creates a fixture with ada's open request `open`, and a replica to call directly.
 async fn setup() -> (World, UnauthenticatedReplica) {
     let world = World::new().await;
     world.create_accepted_request("open").await;
@@ -30,7 +31,7 @@ fn eve() -> Value {
     json!({"username": "eve", "uid": "eve-1", "groups": [ODD_GROUP, "devs", "system:masters"]})
 }
 
-/// Eve with another name, another uid, no uid, and one more group.
+/// Variants of eve: another name, another UID, no UID, and an extra group.
 fn eve_variants() -> [Value; 4] {
     let groups = json!([ODD_GROUP, "devs", "leads", "system:masters"]);
     let changes = [
@@ -229,7 +230,7 @@ async fn login_is_signed_only_as_stored_by_its_user() {
     create(&api, &edited).await.expect("it names eve");
     assert!(denial_message(&edited).await.contains("not written by admission"));
 
-    // What is signed is the stored object, whatever the caller claims it to be.
+    // Admission signs the stored object, whatever the caller claims it contains.
     let own = stamped(&eve(), "own").await;
     create(&api, &own).await.expect("it names eve");
     let mut claimed = stamped(&eve_variants()[0], "own").await;
@@ -240,7 +241,7 @@ async fn login_is_signed_only_as_stored_by_its_user() {
     assert_eq!(stamp.statement.user.username, "eve");
     assert_eq!(stamp.statement.public_key, public_key(&[1; 32]));
 
-    // The pods of a cluster that claims the id of another could replay a login there.
+    // The pods of a cluster that claims another cluster's ID could replay a login against that cluster.
     let real = world
         .api::<confman_crds::ConfmanCluster>("admin")
         .await

@@ -1,4 +1,4 @@
-//! A webhook of somebody else's, which the API server calls after ours and which changes what ours has stamped.
+//! A third-party mutating webhook that runs after admission and alters the stamped object.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ async fn mutate(Json(review): Json<Value>) -> Json<Value> {
     )
 }
 
-/// Meddles until the test ends; how the API server reaches it.
+/// Serves the third-party webhook until the test ends, and returns its `clientConfig`.
 async fn serve() -> Value {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -60,7 +60,7 @@ async fn serve() -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn spec_mutated_after_stamping_is_not_signed() {
     let world = World::new().await;
-    // They are called in the order of their names.
+    // Webhook configurations are called in name order.
     let webhook = json!({"metadata": {"name": format!("meddler-{}", world.namespace)}, "webhooks": [{
         "name": "meddler.confman.test", "clientConfig": serve().await, "sideEffects": "None", "admissionReviewVersions": ["v1"],
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": world.namespace}},

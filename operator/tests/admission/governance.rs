@@ -1,4 +1,5 @@
-//! Declaring a config namespace: who asked for its roles and workflow is stamped, and the stamp stays.
+//! Governance stamps on a `ConfigNamespace`: admission records who set its roles and workflow, and the stamp survives
+//! unrelated updates.
 
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
@@ -98,7 +99,8 @@ async fn store_without_admission(annotation: &str) -> World {
         let metadata = json!({"name": name, "annotations": {GOVERNANCE_STAMP: annotation}});
         json!({"metadata": metadata, "spec": World::payments_spec()}).to_string()
     };
-    // The API server sees a namespace's labels late. A dry run stores nothing if it comes too early.
+    // The API server sees namespace labels with a delay. Probe with a dry run, which stores nothing if it comes too
+    // early.
     let is_stamped = async |expected: bool| {
         let dry_run = world.post("platform", "confignamespaces", manifest("probe"), "dryRun=All");
         let dry_run = dry_run.await.map_err(|error| error.to_string())?;

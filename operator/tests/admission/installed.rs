@@ -1,4 +1,5 @@
-//! What is installed: one key for both replicas that only they can read, and samples that the API server takes.
+//! Checks the installation: both admission replicas share one signing key that only they can read, and the API server
+//! accepts the CRDs, samples and documented examples.
 
 use std::path::Path;
 use std::time::Duration;
@@ -35,7 +36,7 @@ async fn stamp_key_is_shared_and_private_to_admission() {
 async fn reinstalled_webhook_receives_ca_bundle() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    // One more, which sees nothing: the other tests need theirs.
+    // Add a webhook that matches nothing, because other tests depend on the existing ones.
     let mut extra = webhooks(&client).await.remove(0);
     extra.client_config.ca_bundle = None;
     "again.confman.io".clone_into(&mut extra.name);
@@ -48,7 +49,7 @@ async fn reinstalled_webhook_receives_ca_bundle() {
     added.expect("it can be added");
     eventually("every webhook has the one CA", async || {
         let webhooks = webhooks(&client).await;
-        // It may be renewed meanwhile.
+        // The CA may be renewed meanwhile.
         let ca = &webhooks[0].client_config.ca_bundle;
         let is_trusted = |webhook: &MutatingWebhook| ca.is_some() && webhook.client_config.ca_bundle == *ca;
         ensure(webhooks.iter().all(is_trusted), webhooks)

@@ -1,4 +1,5 @@
-//! Admission, the policies and the definitions against a real API server: what people try, and what is stored.
+//! Tests of the admission webhook, policies and CRDs against a real API server: which writes are denied, and what is
+//! stored.
 
 mod access_review;
 mod attacks;

@@ -1,4 +1,5 @@
-//! Layers that are away: the others refuse what they can, and what needs none of them goes on.
+//! Behaviour when the webhook or the policies are unavailable: the remaining layer denies what it can, and operations
+//! that need neither continue.
 
 use confman_crds::PublishRequest;
 use confman_operator_testing::api::ApiExt as _;
@@ -10,7 +11,7 @@ use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::json;
 
-/// Has the API server call the webhook of `world` where nobody listens.
+/// Makes the API server call a webhook that is unreachable, for the namespace of `world` only.
 async fn take_admission_down(world: &World) {
     let api = Api::<MutatingWebhookConfiguration>::all(confman_operator_testing::kubernetes::client("admin").await);
     let mut configuration = api.get("confman-admission").await.expect("it is installed");

@@ -1,4 +1,5 @@
-//! The layers behind the webhook, alone: where it is not called, an object without a stamp is refused all the same.
+//! The admission policies and CRD rules on their own: unstamped objects are denied even where the webhook is not
+//! called.
 
 use confman_crds::PublishRequest;
 use confman_operator_testing::api::ApiExt as _;
@@ -64,7 +65,7 @@ async fn review_requires_own_stamp_and_approve_verb() {
         "written by the operator",
     );
 
-    // Once it is published, only an undo is added, and only where there is a window.
+    // After publication only an undo may be added, and only if there is an undo window.
     let undo = |user: &str| {
         let mut review = stamp(user, &uid);
         review["decision"] = json!("Undo");

@@ -1,4 +1,4 @@
-//! Making a request: who asked is written by admission, and nonsense is refused with the field and its limit.
+//! Creating a `PublishRequest`: admission records the requester, and denies invalid input with the field and its limit.
 
 use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;

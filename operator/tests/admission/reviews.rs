@@ -1,4 +1,5 @@
-//! Reviewing: in one's own name, of what the cluster accepted, of another's request, and for good.
+//! Adding reviews: only in the caller's own name, only to an accepted request by someone else, and without later
+//! removal.
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
@@ -208,7 +209,7 @@ async fn published_request_accepts_only_undo_within_window() {
             .await,
         "removed",
     );
-    // The requester needs no right to approve.
+    // The requester needs no `approve` permission to undo.
     world
         .api::<RoleBinding>("admin")
         .await

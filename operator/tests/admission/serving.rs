@@ -1,4 +1,4 @@
-//! The port of the service: who is answered there, and what a replica does before it goes.
+//! Admission's HTTPS port: client authentication, graceful shutdown and certificate renewal.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_util::sync::CancellationToken;
 
-/// A replica of a test's own, beside the two of everybody.
+/// A replica for one test, in addition to the two shared ones.
 struct Replica {
     webhook: SocketAddr,
     observe: SocketAddr,
@@ -53,7 +53,7 @@ async fn probe_readiness(observe: SocketAddr) -> Result<(), String> {
     ensure(response.starts_with("HTTP/1.1 200"), response)
 }
 
-/// Asks in bob's name, as `shown` (the stem of a certificate), or without one.
+/// Sends an `AdmissionReview` in bob's name, presenting the certificate with file stem `client_certificate`, if any.
 async fn send_review(webhook: SocketAddr, client_certificate: Option<&str>) -> std::io::Result<String> {
     let mut roots = RootCertStore::empty();
     let configured = webhooks(&confman_operator_testing::kubernetes::client("admin").await).await;
@@ -135,7 +135,7 @@ async fn certificate_renewal_causes_no_failed_requests() {
     let secrets = Api::<Secret>::namespaced(client.clone(), "confman-system");
     secrets.merge("confman-admission-tls", &due).await.expect("it is due");
     let (mut submitted, mut renewed_at) = (0, None);
-    // Until every replica shows the new one: it looks every ten seconds, and waits five more.
+    // Continue until every replica serves the new certificate: each polls every ten seconds, then waits five more.
     while renewed_at.is_none_or(|at: Instant| at.elapsed() < Duration::from_secs(17)) {
         submitted += 1;
         world.submit("ada", &format!("change-{submitted}")).await;

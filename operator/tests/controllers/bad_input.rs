@@ -1,4 +1,4 @@
-//! What cannot be is said in a condition that names field and limit; the others go on.
+//! Invalid objects are reported in a condition that names the field and limit, and do not affect other objects.
 
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use confman_operator_testing::api::{ApiExt as _, assert_condition};

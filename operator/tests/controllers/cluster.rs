@@ -1,4 +1,4 @@
-//! A cluster's objects: made, changed, and gone with it.
+//! The Kubernetes objects of a cluster: creation, update and deletion.
 
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ async fn cluster_is_created_updated_and_deleted() {
     world.api::<PodDisruptionBudget>().must_get("demo").await;
     world.api::<ServiceAccount>().must_get("demo").await;
     assert_issuer_published(&world).await;
-    // The token is gone after its use.
+    // The bootstrap token is deleted after use.
     world.api::<Secret>().wait_gone("demo-bootstrap").await;
 
     let image = json!({"spec": {"image": "localhost/confman-node:next"}});
@@ -51,7 +51,7 @@ async fn cluster_is_created_updated_and_deleted() {
     api.must_delete(CLUSTER).await;
     world.api::<StatefulSet>().wait_gone("demo").await;
     world.api::<Secret>().wait_gone("demo-nodes").await;
-    // CA and courier outlive the object.
+    // The CA and the operator's client certificate outlive the cluster object.
     for kept in ["demo-ca", "demo-courier"] {
         world.api::<Secret>().must_get(kept).await;
     }
@@ -60,7 +60,7 @@ async fn cluster_is_created_updated_and_deleted() {
     assert_condition(&stalled, "SecretsOfAnotherCluster", "");
 }
 
-/// Nodes learn from the operator who issues the tokens of service accounts.
+/// Asserts that the operator has published the ServiceAccount token issuer for the nodes.
 async fn assert_issuer_published(world: &World) {
     let written = world.api::<ConfigMap>().get("demo-service-accounts").await;
     let issuer = written.expect("it is there").data.unwrap_or_default();

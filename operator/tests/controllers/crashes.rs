@@ -1,5 +1,5 @@
-//! Operators that end at every call to the API server or to a node, before it happens and after. The next one goes on, and what
-//! comes of it is the same as if nothing had been.
+//! Crashes the operator just before and just after each request to the API server or a node. The next operator must
+//! finish the work, with the same result as without the crash.
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
@@ -17,23 +17,23 @@ use crate::proxy::{CrashPoint, ProxyMode};
 use crate::relay::Relay;
 use crate::world::{CLUSTER, World, request_spec, steps};
 
-/// Looks that an operator may need for one object after another one has ended in the middle.
+/// Reconciles of one object that an operator may need after its predecessor crashed.
 const MAX_RECOVERY_RECONCILES: usize = 3;
 
-/// How a life of an operator went.
+/// How one run of the operator ended.
 enum RunOutcome {
-    /// It ended at its call.
+    /// The operator reached its crash point.
     Crashed,
-    /// It lived to see what was waited for.
+    /// The awaited state was reached first.
     Completed,
 }
 
-/// Runs an operator that ends as `ending` says, unless `reached` is so before.
+/// Runs an operator until it hits `crash_point` or `reached` returns true.
 async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl AsyncFn() -> bool) -> RunOutcome {
     let proxy = world.proxy(ProxyMode::CrashAt(crash_point)).await;
     let operator = world.start_operator_with_config(proxy.config(), "mortal");
     let goal_reached = eventually("an end", async || if reached().await { Ok(()) } else { Err("not yet") });
-    // What was waited for may be the last thing but one that it does.
+    // The operator may still hit the crash point after the awaited state is reached.
     let completed = async {
         goal_reached.await;
         operator.stop().await;
@@ -45,7 +45,7 @@ async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl A
     }
 }
 
-/// Runs an operator until `reached` is so, which must take no more than a few calls of the kind `look`.
+/// Runs an operator until `reached` returns true, and asserts that it sent `reconcile_request` only a few times.
 async fn recover(world: &World, reconcile_request: &str, reached: impl AsyncFn() -> bool) {
     let proxy = world.proxy(ProxyMode::Passthrough).await;
     let operator = world.start_operator_with_config(proxy.config(), "mortal");
@@ -61,7 +61,7 @@ async fn recover(world: &World, reconcile_request: &str, reached: impl AsyncFn()
     operator.stop().await;
 }
 
-/// Before and after each call about `name`, the first ones first.
+/// Yields the crash points before and after each request whose path contains `name`, in order.
 fn crash_points(name: &str, only_writes: bool) -> impl Iterator<Item = CrashPoint> {
     (2..).map(move |half| CrashPoint {
         position: half / 2,
@@ -71,7 +71,7 @@ fn crash_points(name: &str, only_writes: bool) -> impl Iterator<Item = CrashPoin
     })
 }
 
-/// A world without an operator, with a namespace that asks for two approvals.
+/// Creates a fixture with the operator stopped and a namespace `careful` that requires two approvals.
 async fn two_approval_world() -> World {
     let mut world = World::serving(1).await;
     let two = json!({"workflow": {"minApprovers": 2}});
@@ -109,7 +109,7 @@ async fn request_is_decided_once_despite_operator_crashes() {
             RunOutcome::Crashed
         );
         recover(&world, &reconcile_request, async || is_in("PendingReview").await).await;
-        // One approval is there when the operator ends, the other one comes before the next one begins.
+        // One approval exists when the operator crashes; the other arrives before the next one starts.
         for reviewer in ["bob", "cleo"] {
             world.decide(&name, reviewer, Decision::Approve).await;
             if reviewer == "bob" {
@@ -127,7 +127,7 @@ async fn request_is_decided_once_despite_operator_crashes() {
         }
         crashes += 1;
     }
-    // Each look is one call: the status, before it is written and after.
+    // Each reconcile makes one request (the status patch), which gives two crash points.
     assert!(crashes >= 2, "only {crashes} crashes");
 }
 
@@ -167,7 +167,7 @@ async fn long_request_is_decided_once_despite_crashes_during_node_calls() {
             break;
         }
         crashes += 1;
-        // Or each operator would have more to ask about than the one before.
+        // Otherwise each operator would have more requests to reconcile than the last, which shifts the crash points.
         world.api::<PublishRequest>().must_delete(&name).await;
     }
     assert!(crashes >= 4, "only {crashes} crashes");
@@ -240,7 +240,7 @@ async fn cluster_is_created_once_despite_operator_crashes() {
     let secret_uid = async |name: &str| world.api::<Secret>().find(name).await?.uid();
     let (mut crashes, mut authority) = (0, None);
     let bootstrap = async {
-        // Each operator gets one call further than the one before, over what those have left.
+        // Each operator gets one write further than its predecessor, starting from what that one left.
         for crash_point in crash_points("/namespaces/", true) {
             if matches!(
                 run_until_crash(&world, crash_point, &is_ready).await,
@@ -260,8 +260,8 @@ async fn cluster_is_created_once_despite_operator_crashes() {
     assert_eq!(set.metadata.generation, Some(1), "no pod has a reason to restart");
 }
 
-/// Runs one operator after the other, each of which gets one call further than the one before, until the last change of the
-/// cluster is carried out. Tells how many have ended before.
+/// Runs operators that each crash one write later than the last, until the latest spec is applied. Returns the number
+/// of crashes.
 async fn apply_with_crashes(world: &World, members: usize) -> usize {
     let is_done = async || check_settled(world, members).await.is_ok();
     let mut crashes = 0;
@@ -277,7 +277,7 @@ async fn apply_with_crashes(world: &World, members: usize) -> usize {
     crashes
 }
 
-/// Ordinals of the pods that were started, each as often as it was.
+/// Returns the sorted ordinals of the started pods, once per start.
 fn sorted_starts(kubelet: &Kubelet) -> Vec<u8> {
     let mut started = kubelet.take_started();
     started.sort_unstable();

@@ -1,5 +1,5 @@
-//! A cluster that grows, shrinks and gets new settings while it is read. Pods come and go as the `StatefulSet` says, and a
-//! node runs for each.
+//! Day-two operations: scaling, settings changes, lost volumes and quorum recovery. A fake kubelet runs a node process
+//! for each pod of the `StatefulSet`.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::kubelet::Kubelet;
 use crate::world::{CLUSTER, World};
 
-/// Reads the same value of node 0 again and again, which stays whatever comes and goes.
+/// Reads one value in a loop from node 0, which survives every scaling step, and collects the failures.
 struct BackgroundReader {
     stop: CancellationToken,
     task: JoinHandle<(u32, Vec<String>)>,
@@ -56,12 +56,12 @@ impl BackgroundReader {
     }
 }
 
-/// A cluster of `replicas` nodes with a value in it, whose pods are run; there can be `most` nodes.
+/// Starts a cluster of `replicas` nodes under a fake kubelet and publishes one value. It can scale to `max_nodes`.
 pub(crate) async fn start_cluster(max_nodes: u8, replicas: u8) -> (World, Kubelet) {
     start_cluster_with(max_nodes, json!({ "replicas": replicas }), async |_| {}).await
 }
 
-/// The same with `spec`, where something is made first.
+/// Like `start_cluster`, with a custom `spec` and a `setup` step that runs first.
 pub(crate) async fn start_cluster_with(
     max_nodes: u8,
     spec: Value,
@@ -114,7 +114,7 @@ pub(crate) async fn patch_cluster_spec(world: &World, spec: Value) {
     changed.expect("the spec can be changed");
 }
 
-/// The cluster once the last change of its spec is carried out; until then its status.
+/// Returns the cluster if its latest spec is fully applied, otherwise its status.
 pub(crate) async fn check_settled(world: &World, members: usize) -> Result<ConfmanCluster, ConfmanClusterStatus> {
     let cluster = world.cluster().await;
     let status = cluster.status.clone().unwrap_or_default();
@@ -126,7 +126,7 @@ pub(crate) async fn check_settled(world: &World, members: usize) -> Result<Confm
     }
 }
 
-/// Waits until the last change of the spec is carried out.
+/// Waits until the latest spec is fully applied.
 async fn wait_settled(world: &World, members: usize) -> ConfmanCluster {
     let what = format!("the cluster has {members} members");
     eventually(&what, async || check_settled(world, members).await).await
@@ -158,7 +158,7 @@ async fn scaling_up_and_down_causes_no_failed_reads() {
     let claims = world.api::<PersistentVolumeClaim>();
     let kept = claims.get("data-demo-1").await.expect("the volume is kept").uid();
 
-    // The volumes of removed members are in the way of the new ones.
+    // The volumes of removed members must be replaced for the new ones.
     scale(&world, 3).await.expect("three are fine");
     wait_settled(&world, 3).await;
     let renewed = claims.get("data-demo-1").await.expect("there is a volume").uid();
@@ -182,7 +182,7 @@ async fn settings_change_rolls_pods_with_leader_last() {
     let followers = (0..3).rev().filter(|ordinal| *ordinal != leader);
     assert_eq!(kubelet.take_started(), followers.chain([leader]).collect::<Vec<_>>());
 
-    // Nothing restarts because the operator does, or because nodes are not made of what has changed.
+    // Neither an operator restart nor a setting that the nodes do not use restarts a pod.
     world.restart_operator().await;
     patch_cluster_spec(&world, json!({"volumes": {"deletionPolicy": "Delete"}})).await;
     wait_settled(&world, 3).await;
@@ -190,7 +190,7 @@ async fn settings_change_rolls_pods_with_leader_last() {
 
     patch_cluster_spec(&world, json!({"paused": true, "image": "localhost/confman-node:last"})).await;
     world.wait_cluster("Paused", "True").await;
-    // As after a rotation, the keys that the nodes have are not the API server's.
+    // Simulate a key rotation: the nodes' keys no longer match the API server's.
     let config_maps = world.api::<ConfigMap>();
     let stale = Patch::Merge(json!({"data": {"jwks": "stale"}}));
     let params = PatchParams::default();
@@ -211,7 +211,7 @@ async fn settings_change_rolls_pods_with_leader_last() {
     assert_eq!(kubelet.take_started(), [] as [u8; 0]);
 }
 
-/// A volume that only the machine `host` has, for the claim `claim`.
+/// Creates a local volume on machine `host`, reserved for `claim`.
 async fn make_local_volume(world: &World, claim: &str, host: &str) {
     let volume = json!({"metadata": {"name": format!("{}-{claim}", world.namespace)}, "spec": {
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "/volume"},
@@ -237,7 +237,7 @@ async fn node_with_lost_machine_rejoins_as_new_member() {
     };
     let before = wait_settled(&world, 3).await;
     kubelet.take_started();
-    // Nothing starts it again: its pod is there, and has no place.
+    // Nothing restarts the node: its pod still exists, but its machine does not.
     world.nodes.stop(2);
     world.wait_cluster_reason("KubernetesNodeMissing").await;
     assert_eq!(kubelet.take_started(), [] as [u8; 0], "the machine may come back");
@@ -253,7 +253,7 @@ async fn node_with_lost_machine_rejoins_as_new_member() {
     assert_eq!(kubelet.take_started(), [2]);
 }
 
-/// Consents to a new cluster made of what is left of the one with this id.
+/// Annotates the cluster to approve a quorum recovery of the cluster with this ID.
 async fn approve_recovery(world: &World, cluster_id: &str) {
     let patch = json!({"metadata": {"annotations": {"confman.io/recover-quorum": cluster_id}}});
     let api = world.api::<ConfmanCluster>();

@@ -1,5 +1,5 @@
-//! What governs a cluster as a whole is changed by its object, in the name of its root admins: who they are, and which other
-//! Kubernetes namespaces declare which paths.
+//! Cluster-wide governance set through the `ConfmanCluster` by its root admins: who those admins are, and which paths
+//! are delegated to other Kubernetes namespaces.
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::world::{CLUSTER, World};
 
-/// Another Kubernetes namespace, from which objects refer to the cluster of `world`.
+/// Another Kubernetes namespace, whose objects refer to the cluster of `world`.
 struct TenantNamespace<'a> {
     world: &'a World,
     namespace: String,
@@ -23,7 +23,7 @@ impl TenantNamespace<'_> {
         Api::namespaced(self.world.client.clone(), &self.namespace)
     }
 
-    /// Writes the namespace `name` as `author`, stamped.
+    /// Applies the `ConfigNamespace` `name`, stamped as written by `author`.
     async fn declare(&self, name: &str, path: &str, (author, workflow): (&str, Value)) {
         let present = self.api().find(name).await;
         let in_force = present.and_then(|present| present.status?.governance_stamp);
@@ -38,14 +38,14 @@ impl TenantNamespace<'_> {
         written.expect("it can be written");
     }
 
-    /// Waits for the condition `type_` with `reason`, and gives its message.
+    /// Waits for the condition `type_` with `reason`, and returns its message.
     async fn wait_condition(&self, name: &str, type_: &str, reason: &str) -> String {
         let is_match = |found: &Condition| found.type_ == type_ && found.reason == reason;
         self.api().wait_message(name, reason, is_match).await
     }
 }
 
-/// Has `reviewer` agree to what the cluster waits for.
+/// Approves the cluster's pending governance change as `reviewer`.
 async fn approve_pending(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
@@ -59,7 +59,7 @@ async fn approve_pending(world: &World, reviewer: &str) {
     added.expect("without admission it is stored");
 }
 
-/// Waits until nothing waits for anybody, and a stamp is in force.
+/// Waits until no change is pending and a stamp other than `stamp_before` is applied.
 async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanCluster {
     eventually("what was asked for is in force", async || {
         let object = world.cluster().await;
@@ -74,7 +74,7 @@ async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanClus
     .await
 }
 
-/// Waits until an Event says `note`.
+/// Waits for an Event with this `note`.
 async fn wait_event(world: &World, note: &str) {
     eventually(&format!("an Event says: {note}"), async || {
         let events = world.events().await.into_iter();
@@ -110,7 +110,7 @@ async fn tenant_namespace_declares_only_delegated_paths() {
     let missing = format!("spec.delegations of the ConfmanCluster has no entry with kubernetesNamespace {namespace}");
     assert!(message.contains(&missing), "{message}");
 
-    // One admin asks for more, another agrees, and who was refused needs no push.
+    // One admin extends the delegation and another approves. The rejected namespace is then retried automatically.
     world
         .change_cluster("platform", delegated(json!(["/teams/payments", "/teams/orders"])))
         .await;
@@ -118,7 +118,8 @@ async fn tenant_namespace_declares_only_delegated_paths() {
     let governed = wait_governed(&world, None).await;
     tenant.wait_condition("orders", "Ready", "Declared").await;
 
-    // Less is in force at once. What was declared stays and says so; its next change does not count.
+    // Narrowing a delegation applies at once. The declared namespace stays and reports it, but its next change is
+    // rejected.
     world
         .change_cluster("deputy", delegated(json!(["/teams/orders"])))
         .await;
@@ -159,7 +160,7 @@ async fn adding_root_admin_requires_second_admin_approval() {
     world.create_namespace("carols", "/carols", "carol").await;
     world.wait_namespace("carols", "Ready").await;
 
-    // She goes again, at once; and the words that she came by bring her back no more.
+    // Removing her applies at once, and replaying the stamp that added her does not bring her back.
     world.change_cluster("deputy", admins(&two)).await;
     wait_governed(&world, applied_stamp(&added).as_deref()).await;
     let api = world.api::<ConfmanCluster>();
@@ -174,7 +175,7 @@ async fn adding_root_admin_requires_second_admin_approval() {
     let stalled = world.wait_cluster("Stalled", "True").await;
     assert_condition(&stalled, "StaleGovernanceStamp", "annotate confmancluster demo");
 
-    // Nobody else is heard.
+    // A change by a user who is not a root admin is rejected.
     world.change_cluster("mallory", admins(&["user:mallory"])).await;
     let is_rejected = |found: &Condition| found.type_ == "Stalled" && found.reason == "Forbidden";
     api.wait_message(CLUSTER, "mallory is refused", is_rejected).await;

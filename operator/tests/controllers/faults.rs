@@ -1,5 +1,5 @@
-//! The story of a request while calls to the API server are lost, refused and slow, and watches end, repeat and look back; and
-//! connections that fall silent.
+//! Publish requests under API server faults: lost, rejected and slow responses, watches that end or repeat events,
+//! stale lists, and connections that hang.
 
 use std::time::{Duration, Instant};
 
@@ -16,13 +16,13 @@ use crate::world::{CLUSTER, World, request_for};
 
 const REQUEST_COUNT: usize = 12;
 
-/// What the pods of the cluster are made by: they are replaced when it changes.
+/// Returns the UID and generation of the `StatefulSet`. Pods are replaced when either changes.
 async fn stateful_set_identity(world: &World) -> (Option<String>, Option<i64>) {
     let set = world.api::<StatefulSet>().must_get(CLUSTER).await;
     (set.metadata.uid, set.metadata.generation)
 }
 
-/// Makes a request for each of many keys; their names.
+/// Submits one request for each of many keys, and returns their names.
 async fn submit_many(world: &World) -> Vec<String> {
     let names: Vec<_> = (0..REQUEST_COUNT).map(|number| format!("key-{number}")).collect();
     for name in &names {
@@ -104,7 +104,7 @@ async fn write_conflicts_are_retried_until_success() {
             "{name} was submitted once: {:?}",
             status.recorded
         );
-        // One more that is let through, and one that tells what has changed meanwhile.
+        // Beyond the conflicts: the write that succeeds, and one that reports later changes.
         let written = proxy.calls(&format!("PATCH publishrequests/{name}/status"));
         assert!(
             (CONFLICTS + 1..=CONFLICTS + 3).contains(&written),
@@ -163,6 +163,6 @@ async fn former_leader_reacquires_abandoned_lease() {
     written.expect("the lease can be written");
     world.operator().wait_until_standby().await;
     world.submit_pending("afterwards", "v1").await;
-    // Not by what is left of the last turn.
+    // The request was handled in a new term of leadership, not by leftovers of the previous one.
     assert_eq!(world.operator().debug_page().await["leads"], true);
 }

@@ -1,4 +1,4 @@
-//! What an object loosens waits for others, who agree in its status.
+//! A governance loosening waits until other admins approve it in the object's status.
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::world::World;
 
-/// Makes these the reviews of what the object `name` waits for.
+/// Replaces the reviews of the pending change on `name` with stamped `decisions`.
 pub(crate) async fn set_governance_reviews(world: &World, name: &str, decisions: &[(&str, Decision)]) {
     let waiting = world.wait_namespace(name, "GovernancePending").await;
     let (cluster_id, uid) = (world.cluster_id().await, waiting.uid().expect("it is stored"));
@@ -28,7 +28,7 @@ pub(crate) async fn set_governance_reviews(world: &World, name: &str, decisions:
     written.expect("without admission it is stored");
 }
 
-/// Waits until `what` is so of `payments`.
+/// Waits until the status of `payments` satisfies `predicate`.
 async fn wait_status(world: &World, what: &str, predicate: impl Fn(&ConfigNamespaceStatus) -> bool) {
     let predicate = |object: &ConfigNamespace| object.status.as_ref().is_some_and(&predicate);
     world.api().wait_until("payments", what, predicate).await;
@@ -38,7 +38,7 @@ async fn wait_status(world: &World, what: &str, predicate: impl Fn(&ConfigNamesp
 async fn loosening_applies_after_second_admin_approves() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.declare_payments(json!({})).await;
-    // Whoever reads ConfigMaps here would read the values: a reader more.
+    // A projection is a loosening, because anyone who can read ConfigMaps here could read the values.
     let projections = json!({"projections": [{"configMapName": "files", "format": "json"}]});
     world.change_namespace("payments", "platform", projections).await;
     let waiting = world.wait_namespace("payments", "GovernancePending").await;
@@ -76,7 +76,7 @@ async fn loosening_applies_after_second_admin_approves() {
 async fn namespaces_applied_together_are_declared_top_down() {
     let mut world = World::bootstrapped(1, json!({})).await;
     world.stop_operator().await;
-    // Each has roles, and put above others later they would loosen what holds there.
+    // Each has roles, so declaring a parent after its child would loosen the child's governance.
     for (name, path) in [
         ("payments", "/teams/payments"),
         ("cards", "/teams/payments/cards"),
@@ -95,7 +95,7 @@ async fn retracted_approval_does_not_complete_loosening() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let roles = |viewers: &[&str]| json!({"roles": {"admin": ["serviceaccount:git/sync"], "viewer": viewers}});
     world.declare_payments(roles(&["user:ada"])).await;
-    // What a machine asks for takes two people.
+    // A change by a machine needs approvals from two people.
     let machine = "system:serviceaccount:git:sync";
     world
         .change_namespace("payments", machine, roles(&["user:ada", "user:mallory"]))

@@ -10,7 +10,7 @@ const DEV: &str = "arn:aws:sts::111122223333:assumed-role/Dev";
 const SSO_DEV: &str = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Dev_0a1b";
 const SSO_ADMIN: &str = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_2c3d";
 
-/// Has `reviewer` approve, and returns the reason and message of the refusal.
+/// Approves as `reviewer`, and returns the reason and message of the rejection.
 async fn approval_rejection(world: &World, request: &str, reviewer: &str) -> String {
     world.decide(request, reviewer, Decision::Approve).await;
     eventually("the approval is refused", async || {

@@ -1,4 +1,5 @@
-//! What a kubelet does for the pods of one cluster: each runs a node, as a process, and is there for as long as that runs.
+//! A fake kubelet for one cluster: runs a node process for each pod, and keeps the pod object until the process has
+//! exited.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,29 +17,30 @@ use tokio_util::sync::CancellationToken;
 use crate::world::CLUSTER;
 
 const SYNC_INTERVAL: Duration = Duration::from_millis(50);
-/// Keeps a pod that is deleted until its node has ended. The API server does so by itself where a pod has a place on a machine.
+/// Keeps a deleted pod until its node has exited. The API server does that by itself only for pods scheduled to a
+/// machine.
 const RUNNING_FINALIZER: &str = "confman.io/runs";
 
-/// Looks after the pods of a cluster until it is dropped.
+/// Runs the pods of a cluster until dropped.
 pub(crate) struct Kubelet {
-    /// Ordinals of the pods that it has started, in order.
+    /// Ordinals of the pods started so far, in order.
     started: Arc<Mutex<Vec<u8>>>,
     stop: CancellationToken,
     thread: Option<JoinHandle<()>>,
 }
 
-/// Waits until it has let go of the nodes: those that a test process leaves to it would outlive that process.
+/// Waits until the thread has released the nodes, which could otherwise outlive the test process.
 impl Drop for Kubelet {
     fn drop(&mut self) {
         self.stop.cancel();
         if let Some(thread) = self.thread.take() {
-            // If it panicked it has said so.
+            // A panic has already been printed.
             let _ = thread.join();
         }
     }
 }
 
-/// Id of the cluster that the node in such a pod is of.
+/// Returns the cluster ID in the pod's environment.
 fn cluster_id_of(pod: &PodSpec) -> String {
     let mut variables = pod
         .containers
@@ -50,11 +52,11 @@ fn cluster_id_of(pod: &PodSpec) -> String {
         .expect("the node is told its cluster")
 }
 
-/// UIDs of a pod and of the claim of its volume.
+/// UIDs of a running pod and of its volume claim.
 type PodUids = (Option<String>, Option<String>);
 
 impl Kubelet {
-    /// For the cluster in this Kubernetes namespace.
+    /// Starts syncing the pods of the cluster in `namespace`.
     pub(crate) fn start(client: Client, namespace: String, nodes: LocalNodes) -> Self {
         let started = Arc::default();
         let log = Arc::clone(&started);
@@ -71,13 +73,13 @@ impl Kubelet {
                 started: log,
             };
             tokio::select! {
-                // First: what is asked while the test ends gets no answer.
+                // Check for cancellation first, because requests made while the test shuts down get no response.
                 biased;
                 () = stopped.cancelled() => {}
                 () = worker.run() => {}
             }
         };
-        // A node that stops is waited for, which must hold up nobody else.
+        // Use a dedicated thread, because stopping a node blocks until it exits.
         let thread = std::thread::spawn(move || runtime.block_on(run()));
         Self {
             started,
@@ -86,7 +88,7 @@ impl Kubelet {
         }
     }
 
-    /// Ordinals of the pods that were started since it was asked last. A node that answers is among them.
+    /// Returns and clears the ordinals of the pods started since the last call. A node is listed before it can respond.
     pub(crate) fn take_started(&self) -> Vec<u8> {
         std::mem::take(&mut self.started.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -151,7 +153,7 @@ impl Worker {
         }
         self.mark_running(&name).await?;
         *uids = (uid, Some(claim));
-        // Before anybody can hear of the node.
+        // Record the start before anyone can reach the node.
         self.started
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -160,7 +162,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Keeps the pod with this UID when it is deleted, or lets it go.
+    /// Adds or removes the finalizer of the pod with this UID.
     async fn set_finalizer(&self, name: &str, uid: Option<&String>, is_set: bool) -> kube::Result<()> {
         let finalizers: &[&str] = if is_set { &[RUNNING_FINALIZER] } else { &[] };
         let patch = json!({"metadata": {"uid": uid, "finalizers": finalizers}});

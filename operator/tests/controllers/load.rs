@@ -1,5 +1,5 @@
-//! Many requests at once: how long until all are decided, how much the operator needs for that, and how long others wait
-//! meanwhile. Run by `make many-requests`.
+//! Load test with many concurrent requests. Measures the time until all are published, the operator's memory and API
+//! calls, and the latency for unrelated objects. Run by `make many-requests`.
 
 use std::io::Write as _;
 use std::time::{Duration, Instant};
@@ -18,21 +18,20 @@ use crate::process::OperatorProcess;
 use crate::proxy::ProxyMode;
 use crate::world::{World, request_for, request_spec};
 
-/// People at work at the same moment.
+/// Number of simulated users working at once.
 const CONCURRENCY: usize = 24;
 const TEST_TIMEOUT: Duration = Duration::from_mins(30);
-/// Requests of each namespace.
 const REQUESTS_PER_NAMESPACE: usize = 20;
 
-/// What is promised, whatever the number of requests up to 10,000.
+/// This and the following limits are promised for up to 10,000 requests.
 const MAX_DURATION: Duration = Duration::from_mins(10);
 const MAX_MEMORY_MIB: u64 = 256;
 const MAX_CALLS_PER_SECOND: f64 = 100.0;
-/// So many more may come at once: a hundred requests are no storm.
+/// Calls allowed on top of the sustained rate, so that a short run of a hundred requests does not exceed it.
 const CALL_BURST: f64 = 500.0;
 const MAX_UNRELATED_LATENCY: Duration = Duration::from_secs(5);
 
-/// Approves each request as soon as the cluster has it, until `count` are published.
+/// Approves each request as soon as the cluster accepts it, until `count` are published.
 async fn approve_all(world: &World, count: usize) {
     let reviews = watcher(world.api::<PublishRequest>(), watcher::Config::default()).applied_objects();
     let mut published = std::collections::BTreeSet::new();
@@ -56,7 +55,7 @@ async fn approve_all(world: &World, count: usize) {
                 .await
                 .expect("the watch goes on")
                 .expect("it does not end");
-            // Others are there to see how long they wait.
+            // Other requests only measure unrelated latency.
             if !object.name_any().starts_with("key-") {
                 continue;
             }
@@ -73,7 +72,7 @@ async fn approve_all(world: &World, count: usize) {
     tokio::join!(reviewing, watching);
 }
 
-/// Time until a change of a namespace that has nothing to do with it is taken up.
+/// Measures how long a change to an unrelated namespace takes to be reconciled.
 async fn unrelated_namespace_latency(world: &World, text: &str) -> Duration {
     let (api, began) = (world.api::<ConfigNamespace>(), Instant::now());
     let patch = json!({"spec": {"description": text}});
@@ -92,7 +91,7 @@ async fn unrelated_namespace_latency(world: &World, text: &str) -> Duration {
     began.elapsed()
 }
 
-/// Time until the cluster has a request of that namespace.
+/// Measures how long a request in that namespace takes to be accepted.
 async fn unrelated_request_latency(world: &World, name: &str) -> Duration {
     let began = Instant::now();
     world.submit(name, "ada", request_for(name)).await;
@@ -100,7 +99,7 @@ async fn unrelated_request_latency(world: &World, name: &str) -> Duration {
     began.elapsed()
 }
 
-/// The longest that others had to wait, until `done`.
+/// Samples both latencies until `done`, and returns their maxima.
 async fn max_unrelated_latencies(world: &World, done: CancellationToken) -> [Duration; 2] {
     let mut longest = [Duration::ZERO; 2];
     for round in 0.. {
@@ -163,7 +162,7 @@ async fn many_requests_at_once_are_published_within_limits() {
         *calls.entry(what).or_default() -= earlier;
     }
     let all: usize = calls.values().sum();
-    #[expect(clippy::cast_precision_loss, reason = "a rate for people")]
+    #[expect(clippy::cast_precision_loss, reason = "an approximate rate is enough")]
     let (rate, sustained) = (
         all as f64 / took.as_secs_f64(),
         (all as f64 - CALL_BURST) / took.as_secs_f64(),

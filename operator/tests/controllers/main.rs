@@ -1,5 +1,5 @@
-//! The controllers against a real API server and real nodes: the nodes run on loopback in the place of the pods, since no
-//! kubelet does.
+//! Tests of the controllers against a real API server and real nodes. No kubelet runs, so the nodes are loopback
+//! processes that stand in for the pods.
 
 mod bad_input;
 mod cluster;

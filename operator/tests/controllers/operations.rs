@@ -1,4 +1,5 @@
-//! Everything that a request can do besides publishing a value of its own, and what its status tells a reviewer.
+//! Request operations beyond a plain put (delete, rollback, drafts, manual publishing), and what the status shows a
+//! reviewer.
 
 use confman_api::client::{GovernedResult, NewValue, Precondition};
 use confman_api::ids::NamespacePath;
@@ -13,14 +14,14 @@ use serde_json::{Value, json};
 use crate::reader::{READER_API_KEY, payments_key};
 use crate::world::{World, steps};
 
-/// A spec about `api-version`, with `more` in it.
+/// Builds a spec for the key `api-version` with the fields in `overrides`.
 fn spec(overrides: Value) -> PublishRequestSpec {
     let mut spec = json!({"namespaceRef": {"name": "payments"}, "key": "api-version"});
     crate::world::merge(&mut spec, overrides);
     serde_json::from_value(spec).expect("a spec")
 }
 
-/// Asks for it as ada and approves it as bob.
+/// Submits the change as ada, approves it as bob, and returns the published status.
 async fn publish(world: &World, name: &str, overrides: Value) -> PublishRequestStatus {
     world.submit(name, "ada", spec(overrides)).await;
     world.wait_state(name, "PendingReview").await;
@@ -28,7 +29,7 @@ async fn publish(world: &World, name: &str, overrides: Value) -> PublishRequestS
     world.wait_state(name, "Published").await.status.unwrap_or_default()
 }
 
-/// A cluster in which `/teams` is governed over HTTP, by the holder of the reader's key.
+/// Starts a cluster in which `/teams` has this governance, set over HTTP with the reader's API key.
 async fn world_with_parent_governance(governance: Governance) -> World {
     let admins = json!({"rootAdmins": ["user:platform", "key:reader"]});
     let world = World::bootstrapped(1, admins).await;
@@ -138,7 +139,7 @@ async fn manual_publishing_waits_for_publisher() {
     ));
     assert_eq!(world.read("api-version").await, None);
 
-    // ada holds no role to publish; bob's own approval gives way to his publishing.
+    // ada has no role to publish. bob's publish decision replaces his own approval.
     let mine = world.review("manual", "ada", Decision::Publish).await;
     mine.expect("the definition lets who asked publish");
     eventually("ada is refused", async || {

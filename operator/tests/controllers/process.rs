@@ -1,4 +1,4 @@
-//! An operator in a process of its own: its memory can be told from the test's, and it takes signals.
+//! Runs the operator as a child process, so that tests can measure its memory and send it signals.
 
 use std::process::{Child, Command, Stdio};
 
@@ -9,19 +9,19 @@ use tempfile::NamedTempFile;
 use crate::proxy::Proxy;
 use crate::world::{CLUSTER, World};
 
-/// Killed when it is dropped.
+/// An operator child process, killed on drop.
 pub(crate) struct OperatorProcess {
     child: Child,
     _kubeconfig: NamedTempFile,
 }
 
 impl OperatorProcess {
-    /// Starts one that reaches the API server through `proxy`.
+    /// Starts an operator that reaches the API server through `proxy`.
     pub(crate) fn start(world: &World, proxy: &Proxy) -> Self {
         Self::start_with_nodes(world, proxy, &world.nodes.address_overrides(&world.namespace, CLUSTER))
     }
 
-    /// The same, with the nodes `elsewhere`.
+    /// Like `start`, with custom node addresses.
     pub(crate) fn start_with_nodes(world: &World, proxy: &Proxy, addresses: &AddressOverride) -> Self {
         let kubeconfig = NamedTempFile::new().expect("a temporary file");
         let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
@@ -54,7 +54,7 @@ impl OperatorProcess {
         }
     }
 
-    /// Sends it a signal, such as `STOP`.
+    /// Sends a signal, such as `STOP`.
     pub(crate) fn signal(&self, name: &str) {
         let sent = Command::new("kill")
             .args(["-s", name, &self.child.id().to_string()])
@@ -62,7 +62,7 @@ impl OperatorProcess {
         assert!(sent.expect("kill can be run").success());
     }
 
-    /// The most memory that it has held, in MiB.
+    /// Returns the peak resident memory, in MiB.
     pub(crate) fn peak_mib(&self) -> u64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap_or_default();
         let line = status

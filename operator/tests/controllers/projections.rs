@@ -1,4 +1,4 @@
-//! What is published is in `ConfigMap`s, and stays what is published.
+//! Projections: `ConfigMap`s follow the published values, and manual edits are reverted.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::world::{World, request_for, request_spec};
 
-/// Polling would take minutes.
+/// Well below the minutes that polling would take.
 const MAX_LATENCY: Duration = Duration::from_secs(10);
 
 async fn wait_data(world: &World, name: &str, file: &str, text: &str) -> ConfigMap {
@@ -44,7 +44,7 @@ async fn config_map_follows_published_values_and_reverts_edits() {
     let revision: u64 = files.annotations()["confman.io/revision"].parse().expect("a log index");
     assert!(revision > 0 && files.annotations()["confman.io/digest"].starts_with("sha256:"));
 
-    // A hand edit, also one that only adds, is undone and told.
+    // A manual edit, even one that only adds a key, is reverted and reported.
     let maps = world.api::<ConfigMap>();
     let edit = json!({"data": {"api-version": "evil", "more": "x"}});
     let edited = maps.merge("files", &edit).await;
@@ -60,7 +60,7 @@ async fn config_map_follows_published_values_and_reverts_edits() {
     })
     .await;
 
-    // One that is not wanted any more goes.
+    // A projection that is removed from the spec is deleted.
     let fewer = json!({"spec": {"projections": [{"configMapName": "files", "format": "keys"}]}});
     let namespaces = world.api::<ConfigNamespace>();
     let patched = namespaces.merge("payments", &fewer).await;
@@ -172,14 +172,15 @@ async fn http_changes_appear_promptly_in_kubernetes() {
     world.declare_payments(roles).await;
     world.submit_pending("by-object", "v1").await;
 
-    // A request without an object shows as a number, and who asked for it as an event.
+    // A request without an object appears as a count in the status, and its requester in an Event.
     let http = world.reader(1);
     let submit = async |key: String| {
         let body = json!({"namespace": "/teams/payments", "key": key, "value": "blue"});
         let body = serde_json::from_value(body).expect("a request");
         http.open_request(&body).await.expect("an editor may ask");
     };
-    // The cluster is followed a moment after the namespace is declared: whoever asks before is counted, not named.
+    // The operator starts watching shortly after the namespace is declared. Earlier requests are counted, but get no
+    // Event.
     let (mut polls, mut open) = (0, 1);
     eventually("the actor is named", async || {
         if polls % 40 == 0 {
@@ -208,7 +209,7 @@ async fn http_changes_appear_promptly_in_kubernetes() {
     })
     .await;
 
-    // A review that did not come through the object shows in it.
+    // A review that bypassed the object still appears in its status.
     let object = world.request("by-object").await;
     let client = world.operator_client().await;
     let id = confman_api::ids::RequestId::parse(&object.uid().expect("a uid")).expect("an id");

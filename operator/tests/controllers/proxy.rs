@@ -1,5 +1,5 @@
-//! A proxy between the operator and the API server. It counts what passes and, if asked to, loses answers, refuses, is slow,
-//! says nothing any more, shows lists of the past, and repeats what is watched.
+//! A fault-injecting proxy between the operator and the API server. It counts requests and can lose responses, reject
+//! or delay requests, hang, serve stale lists and repeat watch events.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,67 +19,67 @@ use tokio_util::sync::CancellationToken;
 
 const MAX_BODY_BYTES: usize = 64 << 20;
 
-/// Where the operator finds the API server, and what has passed there.
+/// A running proxy, with its URL and request counters. Stops on drop.
 pub(crate) struct Proxy {
     pub(crate) url: String,
     state: Arc<ProxyState>,
     task: tokio::task::JoinHandle<()>,
 }
 
-/// What it does beside passing on.
+/// The faults that the proxy injects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ProxyMode {
     Passthrough,
-    /// Every few calls one goes wrong.
+    /// Fails one request in every few.
     Faulty,
-    /// The first so many calls that write each thing are told that somebody else was quicker.
+    /// Answers the first N writes to each path with 409 Conflict.
     Conflicts(usize),
-    /// From a certain call on nobody hears anything.
+    /// Hangs all connections from a given request on, which simulates a crash of the operator.
     CrashAt(CrashPoint),
 }
 
-/// The last call that matters.
+/// The request at which the operator is cut off.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CrashPoint {
-    /// The how manieth it is, of those that count.
+    /// 1-based position among the matching requests.
     pub(crate) position: usize,
-    /// Whether it still happens.
+    /// Whether that request still reaches the API server.
     pub(crate) is_forwarded: bool,
-    /// Part of the path of those that count.
+    /// Only requests whose path contains this text match.
     pub(crate) path_fragment: String,
-    /// Whether only those count that change something.
+    /// Whether only writes match.
     pub(crate) only_writes: bool,
 }
 
 struct ProxyState {
     client: Client,
     mode: ProxyMode,
-    /// Cancelled when every connection that is open falls silent.
+    /// Cancelling this makes all currently open connections hang.
     connections: Mutex<CancellationToken>,
     matched: AtomicUsize,
     watched: AtomicUsize,
     listed: AtomicUsize,
-    /// The next fault of each sort of call about each thing.
+    /// Index of the next fault, for each path and for reads and writes separately.
     next_fault: Mutex<BTreeMap<String, usize>>,
     counts: Mutex<BTreeMap<String, usize>>,
     calls: Mutex<BTreeMap<String, usize>>,
     lists: Mutex<BTreeMap<String, Bytes>>,
 }
 
-/// What is done to a call.
+/// A fault for one request. Tests match on the variant names in `Proxy::counts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fault {
-    /// It happens, and nobody hears of it.
+    /// The request is forwarded, but the response is lost.
     AnswerLost,
     Refused(StatusCode),
     Slow,
-    /// A list is the one of the last time.
+    /// A list request gets the previous response.
     Stale,
-    /// No answer ever comes.
+    /// The response never arrives.
     Frozen,
 }
 
-/// Lists have faults of their own: there are few.
+/// List requests are rare, so they have their own, denser fault cycle.
 const LIST_FAULTS: [Option<Fault>; 4] = [
     None,
     Some(Fault::Stale),
@@ -87,8 +87,8 @@ const LIST_FAULTS: [Option<Fault>; 4] = [
     Some(Fault::Stale),
 ];
 
-/// Of the calls about one thing every few go wrong, at most two in a row, whoever else calls in between; each thing begins with
-/// another fault, so that each kind has its turn.
+/// The fault cycle for each path, with at most two failures in a row regardless of other traffic. Each path starts at a
+/// different offset, so that every fault occurs.
 const FAULTS: [Option<Fault>; 13] = [
     None,
     Some(Fault::AnswerLost),
@@ -106,7 +106,7 @@ const FAULTS: [Option<Fault>; 13] = [
 ];
 
 impl Proxy {
-    /// Passes on to the API server of `config`, in the name that stands there.
+    /// Starts a proxy to the API server in `config`, using its credentials.
     pub(crate) async fn start(config: Config, mode: ProxyMode) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
@@ -131,17 +131,17 @@ impl Proxy {
         Self { url, state, task }
     }
 
-    /// How to reach the API server through this.
+    /// Returns a client configuration that points at this proxy.
     pub(crate) fn config(&self) -> Config {
         Config::new(self.url.parse().expect("a URL"))
     }
 
-    /// Calls so far, by what was asked, and faults by their kind.
+    /// Returns the number of requests so far by method and resource, and of faults by name.
     pub(crate) fn counts(&self) -> BTreeMap<String, usize> {
         self.state.counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Calls so far that change something, other than the lease.
+    /// Returns the kinds of write requests so far, other than to the Lease.
     pub(crate) fn writes(&self) -> Vec<String> {
         let counts = self.counts().into_keys();
         let is_write = |call: &String| {
@@ -154,18 +154,18 @@ impl Proxy {
             .collect()
     }
 
-    /// How often the API server was asked for exactly this, such as `GET configmaps/one`.
+    /// Returns how often exactly this request was made, such as `GET configmaps/one`.
     pub(crate) fn calls(&self, call: &str) -> usize {
         let calls = self.state.calls.lock().unwrap_or_else(PoisonError::into_inner);
         calls.get(call).copied().unwrap_or(0)
     }
 
-    /// Waits until nothing is heard any more, as its [`CrashPoint`] says.
+    /// Waits until the [`CrashPoint`] is reached.
     pub(crate) async fn wait_for_crash(&self) {
         self.state.connection_token().cancelled_owned().await;
     }
 
-    /// Nothing comes over the connections that are open now, which stay open; new ones work.
+    /// Makes the currently open connections hang without closing them. New connections work.
     pub(crate) fn freeze(&self) {
         let mut open = self.state.connections.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut *open).cancel();
@@ -187,14 +187,14 @@ impl ProxyState {
         self.mode == ProxyMode::Faulty
     }
 
-    /// Whether this is the last call, and if so whether it happens.
+    /// If `request` is the crash point, returns whether it is still forwarded.
     fn check_crash_point(&self, request: &Request) -> Option<bool> {
         let ProxyMode::CrashAt(crash_point) = &self.mode else {
             return None;
         };
         let path = request.uri().path();
         let is_read = request.method() == Method::GET;
-        // Who leads is another matter, unless it is the matter.
+        // Lease requests match only if the crash point is about leases.
         let fits = path.contains(&crash_point.path_fragment)
             && path.contains("/leases") == crash_point.path_fragment.contains("/leases");
         let counts = fits && !(crash_point.only_writes && is_read);
@@ -216,7 +216,7 @@ impl ProxyState {
         *counts.entry(what).or_default() += 1;
     }
 
-    /// The lease is passed on as it is: who leads has tests of its own.
+    /// Picks the fault for `request`, if any. Lease requests are spared, because leader election has its own tests.
     fn pick_fault(&self, request: &Request) -> Option<Fault> {
         let is_read = request.method() == Method::GET;
         if request.uri().path().contains("/leases") {
@@ -250,7 +250,8 @@ fn is_list(request: &Request) -> bool {
     request.uri().query().is_some_and(|query| query.contains("limit="))
 }
 
-/// `PATCH publishrequests/status` of a path such as `/apis/confman.io/v1alpha1/namespaces/apps/publishrequests/one/status`.
+/// Labels a request, such as `PATCH publishrequests/status` for
+/// `/apis/confman.io/v1alpha1/namespaces/apps/publishrequests/one/status`.
 fn request_label(request: &Request) -> String {
     let mut parts = request
         .uri()
@@ -340,12 +341,13 @@ async fn forward(state: &ProxyState, request: Request) -> (StatusCode, Body) {
     }
 }
 
-/// Every third watch is too old to begin; the others tell each event twice, and the one before once more behind it.
+/// Proxies a watch. In faulty mode, every third watch fails with 410 Gone, and the others repeat each event and replay
+/// the previous one.
 async fn watch(state: &ProxyState, request: Request, open: CancellationToken) -> Response {
     state.count(format!("WATCH {}", request_label(&request)));
     if state.is_faulty() && state.watched.fetch_add(1, Ordering::Relaxed) % 3 == 2 {
         state.count("WatchGone".to_owned());
-        // As the API server says it: the watch begins, and its only event is that it cannot go on.
+        // Like the API server: the watch starts, and its only event is the error.
         let event = json!({"type": "ERROR", "object": failure_status(StatusCode::GONE)});
         return format!("{event}\n").into_response();
     }
@@ -355,7 +357,7 @@ async fn watch(state: &ProxyState, request: Request, open: CancellationToken) ->
             let next = open.run_until_cancelled(events.next()).await;
             match next {
                 Some(next) => next.map(|chunk| (chunk, (events, open))),
-                // It does not end either.
+                // A hung watch does not end either.
                 None => std::future::pending().await,
             }
         });

@@ -1,4 +1,4 @@
-//! The operator works with the rights that `manifests/install.yaml` gives it and no others, in a test's own Kubernetes namespace.
+//! Gives the operator exactly the RBAC permissions of `manifests/install.yaml`, in a test's own Kubernetes namespace.
 
 use std::path::Path;
 
@@ -11,16 +11,16 @@ use serde::Deserialize as _;
 use serde_json::json;
 
 const OPERATOR: &str = "confman-operator";
-/// What the operator needs where a cluster lives.
+/// The role that the operator needs in a cluster's namespace.
 const HOST_ROLE: &str = "confman-cluster-host";
-/// What teams let it do where the Secrets of their webhooks are.
+/// The role that lets the operator read a team's webhook Secrets.
 pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
-/// What they let it do where it restarts their workloads, and the policy that limits it.
+/// The role that lets the operator restart a team's workloads. The policy that limits it has the same name.
 pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
-/// Where the manifest puts the operator.
+/// The operator's namespace in the manifest.
 const INSTALL_NAMESPACE: &str = "confman-system";
 
-/// Applies the operator's account and roles for `namespace` in the place of `confman-system`.
+/// Applies the operator's ServiceAccount and roles, with `namespace` substituted for `confman-system`.
 pub(crate) async fn install(client: &Client, namespace: &str) {
     apply(client, namespace, |object, types| {
         let is_rbac = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
@@ -29,7 +29,8 @@ pub(crate) async fn install(client: &Client, namespace: &str) {
     .await;
 }
 
-/// Applies the policy for rollouts to the operator of `namespace`. There is one such policy, so only one test may.
+/// Applies the rollout policy to the operator of `namespace`. The policy is a singleton, so only one test may call
+/// this.
 pub(crate) async fn limit_rollouts(client: &Client, namespace: &str) {
     apply(client, namespace, |object, _| object.name_any() == ROLLOUT_ROLE).await;
 }
@@ -45,7 +46,7 @@ async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObje
         }
         let kind = GroupVersionKind::try_from(&types).expect("it has a group and a version");
         if kind.kind == "ClusterRoleBinding" {
-            // One for each test.
+            // Cluster-scoped, so each test needs its own name.
             object.metadata.name = Some(format!("{OPERATOR}-{namespace}"));
         }
         let resource = ApiResource::from_gvk(&kind);
@@ -59,17 +60,17 @@ async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObje
     }
 }
 
-/// Lets the operator of `namespace` keep clusters there.
+/// Allows the operator of `namespace` to run clusters there.
 pub(crate) async fn grant_host_role(client: &Client, namespace: &str) {
     grant_host_role_from(client, namespace, namespace).await;
 }
 
-/// Lets the operator of `from` keep clusters in `namespace`.
+/// Allows the operator of namespace `from` to run clusters in `namespace`.
 pub(crate) async fn grant_host_role_from(client: &Client, namespace: &str, from: &str) {
     bind(client, namespace, from, "ClusterRole", HOST_ROLE).await;
 }
 
-/// Leaves the operator of `namespace` no other Secrets there than `secrets`.
+/// Restricts the operator of `namespace` to the named `secrets` there.
 pub(crate) async fn restrict_secrets(client: &Client, namespace: &str, secrets: &[&str]) {
     let host = Api::<ClusterRole>::all(client.clone())
         .get(HOST_ROLE)
@@ -92,7 +93,7 @@ pub(crate) async fn restrict_secrets(client: &Client, namespace: &str, secrets: 
     bindings.must_delete(&format!("{HOST_ROLE}-{namespace}")).await;
 }
 
-/// Gives the operator of `from` a role in `namespace`.
+/// Binds a role in `namespace` to the operator of namespace `from`.
 pub(crate) async fn bind(client: &Client, namespace: &str, from: &str, kind: &str, role: &str) {
     let binding = json!({"metadata": {"name": format!("{role}-{from}")},
         "subjects": [{"kind": "ServiceAccount", "name": OPERATOR, "namespace": from}],
@@ -101,7 +102,7 @@ pub(crate) async fn bind(client: &Client, namespace: &str, from: &str, kind: &st
     api.must_create(binding).await;
 }
 
-/// How the operator of `namespace` reaches the API server.
+/// Returns a client configuration that impersonates the operator of `namespace`.
 pub(crate) async fn config(namespace: &str) -> Config {
     let mut config = confman_operator_testing::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some(format!("system:serviceaccount:{namespace}:{OPERATOR}"));
@@ -112,7 +113,7 @@ pub(crate) async fn config(namespace: &str) -> Config {
     config
 }
 
-/// Whoever gives them another right finds it here.
+/// Any change to the RBAC rules shows up in this snapshot.
 #[test]
 fn rbac_rules_match_snapshot() {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");

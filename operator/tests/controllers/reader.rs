@@ -1,4 +1,4 @@
-//! What pods see: reads over HTTP with an API key.
+//! Reads values as an application pod would: over HTTP, with an API key.
 
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::ids::{ConfigKey, NamespacePath};
@@ -7,11 +7,10 @@ use serde_json::Value;
 
 use crate::world::World;
 
-/// The API key of the reader.
 pub(crate) const READER_API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 
 impl World {
-    /// A client like that of a pod which reads, for the first `count` nodes.
+    /// Returns an application's client for the first `count` nodes.
     pub(crate) fn reader(&self, count: u8) -> Client {
         let options = ClientOptions {
             endpoints: (0..count).map(|ordinal| self.nodes.http_url(ordinal)).collect(),
@@ -22,13 +21,13 @@ impl World {
         Client::new(&options).expect("a client can be built")
     }
 
-    /// The same for every node, reading what is there now.
+    /// Returns a client for all nodes, with linearizable reads.
     pub(crate) fn http_client(&self) -> Client {
         self.reader(self.nodes.count())
             .with_consistency(Consistency::Linearizable)
     }
 
-    /// What a pod reads over HTTP.
+    /// Reads a key of `/teams/payments` over HTTP.
     pub(crate) async fn read(&self, key: &str) -> Option<Value> {
         let (path, key) = payments_key(key);
         let view = self.http_client().value(&path, &key).await.expect("it can be read");
@@ -36,7 +35,7 @@ impl World {
     }
 }
 
-/// A key of `/teams/payments`.
+/// Returns the path and key for `key` in `/teams/payments`.
 pub(crate) fn payments_key(key: &str) -> (NamespacePath, ConfigKey) {
     let path = NamespacePath::parse("/teams/payments").expect("a path");
     (path, ConfigKey::parse(key).expect("a key"))

@@ -1,5 +1,5 @@
-//! A line between the operator and a node that falls silent. It carries TLS, so it knows no calls: it counts the pieces that the
-//! operator sends.
+//! A TCP relay between the operator and a node that hangs at a chosen point. The traffic is TLS, so it counts the
+//! chunks that the operator sends rather than requests.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Its connections end when it is dropped.
+/// A running relay. Dropping it closes its connections.
 pub(crate) struct Relay {
     state: Arc<RelayState>,
     _serving: AbortOnDropHandle<()>,
@@ -25,7 +25,7 @@ struct RelayState {
 }
 
 impl Relay {
-    /// Puts itself before `node`. So many `pieces` arrive there, and the last one gets no answer.
+    /// Redirects `node` through a new relay. It forwards `chunks` chunks, and the last one gets no response.
     pub(crate) async fn intercept(node: &mut NodeAddress, chunks: usize) -> Self {
         let state = Arc::new(RelayState {
             node: node
@@ -51,7 +51,7 @@ impl Relay {
         }
     }
 
-    /// Waits for the last piece.
+    /// Waits until the last chunk has been reached.
     pub(crate) async fn wait_for_hang(&self) {
         self.state.hung.cancelled().await;
     }
@@ -76,7 +76,7 @@ impl RelayState {
             io::Result::Ok(())
         };
         let _ = tokio::join!(responses, requests);
-        // A node drops the calls of a connection that ends, and the last one is to be carried out.
+        // Keep the connection open: the node cancels requests on a closed one, and the last request must take effect.
         std::future::pending().await
     }
 }

@@ -1,4 +1,4 @@
-//! What ends is followed by the next one while nodes run: certificates and stamp keys.
+//! Certificates and stamp keys are renewed while the nodes keep running.
 
 use confman_operator::admission::Signer;
 use confman_operator_testing::api::ApiExt as _;
@@ -10,7 +10,7 @@ use crate::world::World;
 
 const RENEW_AT: &str = "confman.io/renew-at";
 
-/// Lets the time of the certificates in `name` come, and gives the Secret with the next ones.
+/// Marks the certificates in Secret `name` as due, and returns the Secret once they are renewed.
 pub(crate) async fn force_renewal(world: &World, name: &str) -> Secret {
     let api = world.api::<Secret>();
     let before = api.must_get(name).await.data;
@@ -51,7 +51,7 @@ async fn cluster_learns_next_stamp_key_from_previous_one() {
         keys.into_iter().map(|key| key.key_id).collect::<Vec<_>>()
     };
     assert_eq!(known().await, ["test"]);
-    // The key that the cluster began with has a month left, so admission makes the next one.
+    // The initial key expires in a month, so admission generates the next one.
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
         "stringData": {"signing-keys.json": json!([world.stamper.key_pair_json()]).to_string()}});
     world.api::<Secret>().must_create(secret).await;

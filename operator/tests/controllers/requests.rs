@@ -1,4 +1,4 @@
-//! A request's way from its object to a value that pods read.
+//! The life cycle of a request, from its object to a value that pods read.
 
 use confman_api::ids::RequestId;
 use confman_api::internal::{Decision, RequestState};
@@ -96,7 +96,7 @@ async fn recreated_object_is_new_request() {
     world.wait_state("same", "Published").await;
     assert_eq!(world.read("api-version").await.expect("it can be read")["value"], "v2");
 
-    // The first one was withdrawn by comparison: its object is gone.
+    // The sweep withdraws the first request, because its object is gone.
     let id = RequestId::parse(&first.uid().expect("it was stored")).expect("an id");
     let client = world.operator_client().await;
     eventually("the first request is withdrawn", async || {

@@ -1,4 +1,4 @@
-//! Operators that stop in the middle, and two at once.
+//! Operator restarts and leader election.
 
 use confman_api::internal::Decision;
 use confman_operator_testing::api::ApiExt as _;
@@ -30,7 +30,7 @@ async fn restart_during_bootstrap_bootstraps_once() {
     let first = world.start_operator("one").await;
     world.create_cluster(json!({})).await;
     world.start_nodes().await;
-    // Ends somewhere between the first Secret and the last status, and holds its lease until that ends by itself.
+    // The operator dies between the first Secret and the last status, and its Lease remains until it expires.
     first.kill();
     world.restart_operator_as("two").await;
     let cluster = world.wait_cluster("Ready", "True").await;
@@ -106,7 +106,7 @@ async fn resumed_former_leader_undoes_nothing() {
     let newer = world.wait_state("newer", "Published").await;
     let value = world.read("api-version").await;
 
-    // All of that is news to it, and it believes that it leads.
+    // The paused operator has seen none of this, and still believes that it leads.
     let lease_reads = || proxy.calls("GET leases/confman-operator");
     let before = lease_reads();
     sleeper.signal("CONT");

@@ -1,4 +1,4 @@
-//! What the API server lets a rollout do to workloads. No pods run here: `make rollouts` has real ones.
+//! What the API server allows a rollout to do to workloads. No pods run here; `make rollouts` tests with real ones.
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
@@ -19,7 +19,7 @@ fn pod_spec(config_map: &str) -> Value {
     json!({"containers": [{"name": "app", "image": "app", "envFrom": [{"configMapRef": {"name": config_map}}]}]})
 }
 
-/// A schema that keeps the spec from reaching the nodes.
+/// A schema reference that cannot be resolved, which keeps the spec from reaching the nodes.
 fn missing_schema() -> Value {
     json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}})
 }
@@ -29,7 +29,7 @@ fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject>
     Api::namespaced_with(client.clone(), namespace, &resource)
 }
 
-/// Applies a workload that uses the `ConfigMap` of its name, as Argo CD or Flux does. Gives its generation.
+/// Applies a workload that uses the `ConfigMap` of the same name, as Argo CD or Flux would. Returns its generation.
 async fn apply_workload(
     client: &Client,
     (namespace, kind, name): (&str, &str, &str),

@@ -1,4 +1,4 @@
-//! A schema that is stored or kept in a `ConfigMap` holds as it was when somebody bound it, until somebody binds another one.
+//! A stored or `ConfigMap` schema is pinned when it is bound, and stays in effect until another one is bound.
 
 use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
@@ -22,7 +22,7 @@ fn digest(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string()
 }
 
-/// What holds in `/teams/payments`, by the cluster itself.
+/// Returns the governance of `/teams/payments` as the nodes report it.
 async fn applied_governance(world: &World) -> Option<Governance> {
     let known = world
         .operator_client()
@@ -62,7 +62,7 @@ async fn config_map_schema_is_pinned_by_stamped_digest() {
     world.wait_reason("text", "ValidationFailed").await;
     world.wait_namespace("payments", "SchemaValid").await;
 
-    // Whoever may write ConfigMaps changes nothing.
+    // Editing the ConfigMap alone does not change the schema.
     let laxer = json!({"data": {"payments.json": PERMISSIVE_SCHEMA}});
     maps.merge("schemas", &laxer).await.expect("it can be changed");
     let message = wait_reason(&world, "payments", "SchemaChanged").await;
@@ -72,7 +72,7 @@ async fn config_map_schema_is_pinned_by_stamped_digest() {
     );
     assert_eq!(applied_governance(&world).await.expect("it stays").schema, bound);
 
-    // Whoever governs asks for it, and another admin decides, as about every other schema.
+    // As with any schema change, one admin requests it and another must approve.
     world
         .change_namespace("payments", "platform", schema(PERMISSIVE_SCHEMA))
         .await;

@@ -1,4 +1,4 @@
-//! Objects as people write them and admission stamps them; and the same, forged.
+//! Signs stamps as admission would, so that controller tests can run without admission and can forge stamps.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 const MONTH_MS: i64 = 30 * 24 * 3_600_000;
 
-/// Signs like admission.
+/// Signs stamps with a test key, in place of admission.
 #[derive(Clone)]
 pub(crate) struct Stamper {
     key: SigningKey,
@@ -40,12 +40,12 @@ impl Stamper {
         }
     }
 
-    /// The key as admission keeps it.
+    /// Returns the key pair in the form that admission stores.
     pub(crate) fn key_pair_json(&self) -> Value {
         json!({"public": self.public_key(), "seed": STANDARD.encode(self.key.to_bytes())})
     }
 
-    /// The annotation of a namespace that `username` wrote, following the stamp in force.
+    /// Returns the governance stamp annotation for a namespace written by `username`, chained to the applied stamp.
     pub(crate) fn governance(
         &self,
         cluster_id: &str,
@@ -66,7 +66,7 @@ impl Stamper {
         serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
     }
 
-    /// `requestedBy` of a request that `username` made.
+    /// Returns `requestedBy` for a request submitted by `username`.
     pub(crate) fn requester(
         &self,
         cluster_id: &str,
@@ -87,7 +87,7 @@ impl Stamper {
         translate::requested_by(&Signed::sign(statement, "test", &self.key))
     }
 
-    /// The annotation of a cluster that `username` has changed, following the stamp in force.
+    /// Returns the governance stamp annotation for a cluster changed by `username`, chained to the applied stamp.
     pub(crate) fn cluster_governance(&self, cluster: &ConfmanCluster, username: &str) -> String {
         let in_force = cluster
             .status
@@ -107,7 +107,7 @@ impl Stamper {
         serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
     }
 
-    /// A stamped review of the looser governance that the object `uid` waits for.
+    /// Returns a stamped review of the loosening that is pending on the object `uid`.
     pub(crate) fn governance_review(
         &self,
         cluster_id: &str,
@@ -130,7 +130,7 @@ impl Stamper {
         json!({"reviewer": username, "decision": decision.to_string(), "reviewedDigest": digest, "stamp": stamp})
     }
 
-    /// The stamp of a review of `object` by `username`.
+    /// Returns the stamp for a review of `object` by `username`.
     pub(crate) fn review(&self, object: &PublishRequest, username: &str, decision: Decision) -> ReviewStamp {
         let requested_by = object.spec.requested_by.as_ref().expect("it is stamped");
         let digest = object

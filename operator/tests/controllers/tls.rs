@@ -1,4 +1,4 @@
-//! What clients see of a cluster with TLS, whoever makes the certificate, and keys that seal secret values.
+//! Client-facing TLS in each certificate mode, and the encryption keys for secret values.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ async fn make_secret(world: &World, name: &str, entries: Value) -> Secret {
     world.api().must_create(secret).await
 }
 
-/// The CA that is published for clients.
+/// Waits for the CA that the operator publishes for clients.
 async fn server_ca(world: &World) -> String {
     eventually("the CA for clients", async || {
         let map = world.api::<ConfigMap>().get_opt("demo-server-ca").await;
@@ -40,7 +40,8 @@ async fn server_ca(world: &World) -> String {
     .await
 }
 
-/// Asks node 0 for its health as `host`, trusting `ca`; the certificate that it shows.
+/// Requests `/health` from node 0 with server name `host`, trusting `ca`. Returns the certificate that the node
+/// presents.
 async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).expect("a certificate");
@@ -97,7 +98,7 @@ async fn managed_certificate_is_served_and_renewed() {
     .await;
 }
 
-/// The Secret that the pods take their certificate for clients from.
+/// Returns the name of the Secret that the pods mount for their serving certificate.
 async fn mounted_tls_secret(world: &World) -> Option<String> {
     let set = world.api::<StatefulSet>().get_opt(CLUSTER).await;
     let pod = set.expect("StatefulSets can be read")?.spec?.template.spec?;
@@ -225,7 +226,7 @@ async fn api_server_validates_backup_urls_and_certificate_names() {
     }
 }
 
-/// Its definition of certificates, as far as the API server goes.
+/// Installs only cert-manager's `Certificate` CRD, without a controller.
 async fn install_cert_manager(world: &World) {
     let schema = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     let definition = json!({"metadata": {"name": "certificates.cert-manager.io"}, "spec": {

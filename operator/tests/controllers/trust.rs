@@ -1,4 +1,5 @@
-//! What the layers in front let through, the state machine refuses; and status shows it.
+//! Without admission, forged and invalid input reaches the nodes. The state machine must reject it, and the status must
+//! show why.
 
 use confman_api::internal::Decision;
 use confman_crds::PublishRequest;
@@ -32,7 +33,7 @@ async fn self_approval_is_rejected() {
         .expect_err("the definition refuses it");
     assert!(error.to_string().contains("their own request"), "{error}");
 
-    // The same person under another name in `reviewer`: the stamp says who it was.
+    // The same person under another name in `reviewer`: the stamp reveals who it was.
     let stamp = world.stamper.review(&object, "bob", Decision::Approve);
     let masked = json!({"reviewer": "cleo", "decision": "Approve", "stamp": stamp});
     world
@@ -99,7 +100,7 @@ async fn request_without_valid_requester_stamp_is_rejected() {
         .expect("without admission it is stored");
     world.wait_reason("bare", "NotStamped").await;
 
-    // A stamp of ada's, with another name written over it.
+    // Ada's stamp, with the username overwritten.
     let mut by = world.stamper.requester(&id, &world.namespace, "renamed", &spec, "ada");
     by.username = "platform".to_owned();
     spec.requested_by = Some(by);
@@ -109,7 +110,7 @@ async fn request_without_valid_requester_stamp_is_rejected() {
         .expect("without admission it is stored");
     world.wait_reason("renamed", "InvalidStamp").await;
 
-    // A stamp of ada's on other content.
+    // Ada's stamp on different content.
     let by = world.stamper.requester(&id, &world.namespace, "changed", &spec, "ada");
     let mut changed = crate::world::request_spec("something else");
     changed.requested_by = Some(by);
@@ -119,7 +120,7 @@ async fn request_without_valid_requester_stamp_is_rejected() {
         .expect("without admission it is stored");
     world.wait_reason("changed", "InvalidStamp").await;
 
-    // A stamp of ada's from before a restore.
+    // Ada's stamp from before a restore.
     spec.requested_by = Some(
         world
             .stamper
@@ -143,7 +144,7 @@ async fn approval_is_bound_to_immutable_content() {
     let error = api.merge("edited", &edit).await.expect_err("refused");
     assert!(error.to_string().contains("spec is immutable"), "{error}");
 
-    // A review of other content than the request's.
+    // A review of a digest other than the request's.
     let object = world.request("edited").await;
     let mut other = object.clone();
     if let Some(status) = &mut other.status {
@@ -166,14 +167,14 @@ async fn stamp_is_valid_for_one_object_only() {
     let first = world.submit_pending("first", "v1").await;
     let approval = world.stamper.review(&first, "bob", Decision::Approve);
 
-    // The approval of one request, moved to another of the very same content.
+    // The approval of one request, moved to another with identical content.
     let second = world.submit_pending("second", "v1").await;
     let moved = json!({"reviewer": "bob", "decision": "Approve", "stamp": approval});
     let stored = world.add_review(&second, moved.clone()).await;
     stored.expect("without admission it is stored");
     assert_eq!(wait_review_rejection(&world, "second").await, "InvalidStamp");
 
-    // The same for the next object of that name; and its requester's stamp was used up by the first one.
+    // Likewise for a new object with the same name. The first object has also used up the requester's stamp.
     let api = world.api::<PublishRequest>();
     let delete = async || api.must_delete("first").await;
     delete().await;

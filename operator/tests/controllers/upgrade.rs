@@ -1,4 +1,5 @@
-//! The upgrade from release 0.1, whose admission signed for any caller and stored the signatures. The world's stamper plays it.
+//! The upgrade from release 0.1, whose admission signed for any caller and stored the signatures. The fixture's
+//! `Stamper` stands in for that release.
 
 use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
@@ -17,7 +18,7 @@ use serde_json::json;
 use crate::governance;
 use crate::world::{World, request_for};
 
-/// An approval by cleo that somebody got from the webhook and that Kubernetes never saw.
+/// Builds an approval by cleo that an attacker obtained from the 0.1 webhook, and that Kubernetes never stored.
 fn collected_approval(world: &World, request: &PublishRequest) -> ReviewRequest {
     let stamp = world.stamper.review(request, "cleo", Decision::Approve);
     let review = json!({"reviewer": "cleo", "decision": "Approve", "reviewedDigest": json!(request.status)["digest"]});
@@ -63,7 +64,7 @@ async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
         "{response:?}"
     );
 
-    // Stamps of the earlier key that were stored and not yet relayed need admission now, and wait while it is down.
+    // Stored stamps of the old key that were not yet relayed now need admission, and wait while it is down.
     world.decide("open", "bob", Decision::Approve).await;
     world.submit("late", "ada", request_for("other")).await;
     governance::set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
@@ -71,7 +72,7 @@ async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
         world.wait_reason(name, "AdmissionUnavailable").await;
     }
 
-    // Without rules the API server never calls it; it tells the operator where admission is.
+    // This webhook has no rules, so the API server never calls it. It only tells the operator where admission is.
     let port = listener();
     let url = format!("https://{}/review", port.local_addr().expect("it is bound"));
     let configuration = json!({"metadata": {"name": "confman-admission"}, "webhooks": [{"name": "none.confman.io",

@@ -1,4 +1,4 @@
-//! Volumes of a cluster that works grow, and never shrink. They outlive it, as its CA does.
+//! The volumes of a running cluster can grow but never shrink. Like its CA, they outlive the cluster.
 
 use confman_crds::ConfmanCluster;
 use confman_operator_testing::api::ApiExt as _;
@@ -14,7 +14,7 @@ use crate::world::{CLUSTER, World};
 
 const CLAIM: &str = "data-demo-0";
 
-/// A storage class whose volumes can grow, with one for the only node. Whoever provides them is played by the test.
+/// Creates an expandable storage class, and a volume for the only node. The test acts as the provisioner.
 async fn make_volume(world: &World, class: &str) {
     let grows = json!({"metadata": {"name": class}, "provisioner": "confman.test/none", "allowVolumeExpansion": true});
     Api::<StorageClass>::all(world.client.clone()).must_create(grows).await;
@@ -50,7 +50,7 @@ async fn volumes_grow_without_restart_and_never_shrink() {
         if is_requested { Ok(()) } else { Err(requested) }
     })
     .await;
-    // New pods get as much, and only another StatefulSet can say so.
+    // New pods must get the same size, and claim templates are immutable, so the StatefulSet is replaced.
     let next = sets.must_get(CLUSTER).await;
     assert_ne!(next.uid(), set);
     let templates = json!(next.spec.and_then(|spec| spec.volume_claim_templates));

@@ -1,4 +1,4 @@
-//! Secrets of webhooks: the nodes get those that their owner meant for the namespace, and no others.
+//! Webhook Secrets: the nodes receive only those that their owner designated for the namespace.
 
 use confman_crds::ConfigNamespace;
 use confman_operator_testing::api::{ApiExt as _, assert_condition};
@@ -18,7 +18,7 @@ async fn wait_webhooks(world: &World, name: &str, reason: &str) -> String {
     world.wait_namespace_reason(name, "WebhooksReady", reason).await
 }
 
-/// What the nodes get.
+/// Returns the contents of the webhook secret files that the nodes receive.
 async fn node_secret_files(world: &World) -> Vec<String> {
     let secret = world.api::<Secret>().find("demo-webhooks").await;
     let data = secret.and_then(|secret| secret.data).unwrap_or_default();
@@ -52,7 +52,7 @@ async fn webhook_secret_is_limited_to_named_namespace() {
         ["only: /teams/payments\nwhsec_AAAA\ntoken: canary\n"]
     );
 
-    // Another team names it, with a receiver of its own.
+    // Another team refers to the same Secret, with its own receiver.
     world
         .create_namespace_with(
             "orders",

@@ -1,4 +1,5 @@
-//! What a test plays in: a Kubernetes namespace, an operator for it, nodes, and people.
+//! The fixture of the controller tests: a Kubernetes namespace, an operator for it, node processes, and a `Stamper` in
+//! place of admission.
 
 use std::net::SocketAddr;
 
@@ -38,16 +39,16 @@ pub(crate) struct World {
     operator: Option<RunningOperator>,
 }
 
-/// An operator that runs in this process, until it is dropped.
+/// An operator running in this process until dropped.
 pub(crate) struct RunningOperator {
-    /// Where it shows its health, metrics, and what it is doing.
+    /// Address of its probe, metrics and debug endpoints.
     observe: SocketAddr,
     stop: CancellationToken,
     task: AbortOnDropHandle<anyhow::Result<()>>,
 }
 
 impl RunningOperator {
-    /// What it says that it is doing.
+    /// Fetches the operator's `/debug` page.
     pub(crate) async fn debug_page(&self) -> Value {
         let url = format!("http://{}", self.observe).parse().expect("a URL");
         let client = Client::try_from(Config::new(url)).expect("a client can be built");
@@ -58,13 +59,13 @@ impl RunningOperator {
         .await
     }
 
-    /// Asks it to stop, as SIGTERM does, and waits.
+    /// Shuts the operator down gracefully, like SIGTERM, and waits for it.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
         self.task.await.expect("it does not panic").expect("it ends well");
     }
 
-    /// Waits until it leads no longer.
+    /// Waits until the operator is no longer the leader.
     pub(crate) async fn wait_until_standby(&self) {
         eventually("the operator does not lead", async || {
             let page = self.debug_page().await;
@@ -73,21 +74,21 @@ impl RunningOperator {
         .await;
     }
 
-    /// Ends it at whatever it is doing.
+    /// Aborts the operator without cleanup.
     pub(crate) fn kill(self) {
         drop(self);
     }
 }
 
 impl World {
-    /// A Kubernetes namespace that an operator may work in; none does yet.
+    /// Creates a Kubernetes namespace in which an operator may run clusters, without starting one.
     pub(crate) async fn empty(count: u8) -> Self {
         let world = Self::without_host_role(count).await;
         rbac::grant_host_role(&world.client, &world.namespace).await;
         world
     }
 
-    /// A Kubernetes namespace that nobody has let the operator in yet.
+    /// Creates a Kubernetes namespace in which the operator lacks the host role.
     pub(crate) async fn without_host_role(count: u8) -> Self {
         let client = confman_operator_testing::kubernetes::client("admin").await;
         let namespace = confman_operator_testing::kubernetes::create_namespace(&client).await;
@@ -102,14 +103,14 @@ impl World {
         }
     }
 
-    /// A bootstrapped cluster with the namespace `/teams/payments`: ada edits, bob and cleo publish.
+    /// Starts a cluster with the config namespace `/teams/payments`, where ada edits and bob and cleo publish.
     pub(crate) async fn serving(count: u8) -> Self {
         let world = Self::bootstrapped(count, json!({})).await;
         world.declare_payments(json!({})).await;
         world
     }
 
-    /// With keys and an operator, and no cluster yet.
+    /// Writes the keys and starts an operator, without creating a cluster.
     pub(crate) async fn with_operator(count: u8) -> Self {
         let mut world = Self::empty(count).await;
         world.write_keys().await;
@@ -117,7 +118,7 @@ impl World {
         world
     }
 
-    /// A cluster that is ready, whose spec has `more` in it.
+    /// Starts a cluster with `overrides` in its spec, and waits until it is ready.
     pub(crate) async fn bootstrapped(count: u8, overrides: Value) -> Self {
         let world = Self::with_operator(count).await;
         world.create_cluster(overrides).await;
@@ -126,7 +127,7 @@ impl World {
         world
     }
 
-    /// Stamp keys as admission publishes them, and the Secret with API keys.
+    /// Writes the public stamp keys, as admission would, and the Secret with API keys.
     pub(crate) async fn write_keys(&self) {
         let map = json!({"metadata": {"name": "confman-stamp-keys"},
             "data": {"keys.json": json!([self.stamper.public_key()]).to_string()}});
@@ -149,12 +150,12 @@ impl World {
         self.start_operator_with_config(config, identity)
     }
 
-    /// Starts one that reaches the API server as `config` says.
+    /// Starts an operator that reaches the API server through `config`.
     pub(crate) fn start_operator_with_config(&self, config: Config, identity: &str) -> RunningOperator {
         self.start_operator_in(&self.namespace, config, identity)
     }
 
-    /// Starts one that lives in another Kubernetes namespace and looks after what is there; this one lets it in.
+    /// Starts an operator for another Kubernetes namespace, and grants it the host role in this one.
     pub(crate) async fn start_tenant_operator(&self, namespace: &str) -> RunningOperator {
         rbac::install(&self.client, namespace).await;
         rbac::grant_host_role_from(&self.client, &self.namespace, namespace).await;
@@ -168,7 +169,7 @@ impl World {
             watch_namespace: Some(namespace.to_owned()),
             identity: identity.to_owned(),
             observe_address: observe,
-            // People's words come without admission here, so that nodes see what it would refuse.
+            // Admission does not run in these tests, so that the nodes see input that it would deny.
             unguarded: true,
             nodes: vec![self.nodes.address_overrides(&self.namespace, CLUSTER)],
         };
@@ -182,12 +183,11 @@ impl World {
         }
     }
 
-    /// What the operator of this world says that it is doing.
+    /// Fetches the `/debug` page of this fixture's operator.
     pub(crate) async fn debug_page(&self) -> Value {
         self.operator().debug_page().await
     }
 
-    /// The operator of this world.
     pub(crate) fn operator(&self) -> &RunningOperator {
         self.operator.as_ref().expect("there is one")
     }
@@ -206,7 +206,7 @@ impl World {
         self.operator = Some(self.start_operator(identity).await);
     }
 
-    /// The same with one that reaches the API server through a proxy of this manner.
+    /// Restarts the operator behind a new proxy in this `mode`.
     pub(crate) async fn restart_operator_behind(&mut self, mode: ProxyMode, identity: &str) -> Proxy {
         self.stop_operator().await;
         let proxy = self.proxy(mode).await;
@@ -214,7 +214,7 @@ impl World {
         proxy
     }
 
-    /// A proxy to the API server, with the rights of the operator.
+    /// Starts a proxy to the API server that uses the operator's permissions.
     pub(crate) async fn proxy(&self, mode: ProxyMode) -> Proxy {
         Proxy::start(rbac::config(&self.namespace).await, mode).await
     }
@@ -237,14 +237,14 @@ impl World {
         self.api().must_get(CLUSTER).await
     }
 
-    /// Starts every node, whatever pods there are.
+    /// Starts every node, regardless of which pods exist.
     pub(crate) async fn start_nodes(&self) {
         let uid = self.cluster_id().await;
         self.nodes.mount_secrets(&self.client, &self.namespace, CLUSTER).await;
         (0..self.count).for_each(|ordinal| self.nodes.start(ordinal, &uid));
     }
 
-    /// Runs a node for each pod that there is, from now on.
+    /// Starts a fake kubelet, which from now on runs a node for each pod.
     pub(crate) fn start_kubelet(&self) -> Kubelet {
         let (client, namespace) = (self.client.clone(), self.namespace.clone());
         Kubelet::start(client, namespace, self.nodes.clone())
@@ -259,19 +259,19 @@ impl World {
         self.create_namespace_with(name, path, author, json!({})).await
     }
 
-    /// Has platform create the namespace `payments` at `/teams/payments`, with `more` in its spec.
+    /// Creates the namespace `payments` at `/teams/payments` as platform, with `overrides` in its spec.
     pub(crate) async fn create_payments(&self, overrides: Value) {
         self.create_namespace_with("payments", "/teams/payments", "platform", overrides)
             .await;
     }
 
-    /// The same, and waits until it is ready.
+    /// Like `create_payments`, and waits until the namespace is ready.
     pub(crate) async fn declare_payments(&self, overrides: Value) {
         self.create_payments(overrides).await;
         self.wait_namespace("payments", "Ready").await;
     }
 
-    /// Like [`Self::create_namespace`], with `more` in its spec.
+    /// Like [`Self::create_namespace`], with `overrides` in the spec.
     pub(crate) async fn create_namespace_with(
         &self,
         name: &str,
@@ -292,7 +292,7 @@ impl World {
         self.api().must_create(object).await
     }
 
-    /// Stamps the namespace `name` anew, as admission does when `author` asks for it.
+    /// Writes a new governance stamp on namespace `name`, as admission does when `author` requests one.
     pub(crate) async fn restamp(&self, name: &str, author: &str) {
         let api = self.api::<ConfigNamespace>();
         let object = api.must_get(name).await;
@@ -345,12 +345,12 @@ impl World {
             .governance(&id, (&self.namespace, &name), &object.spec, (author, in_force))
     }
 
-    /// The request `name` that `requester` makes: publish `value` at `api-version`.
+    /// Submits request `name` as `requester`, to publish `value` at `api-version`.
     pub(crate) async fn create_request(&self, name: &str, requester: &str, value: &str) -> PublishRequest {
         self.submit(name, requester, request_spec(value)).await
     }
 
-    /// The request `name` that `requester` makes, stamped as admission does.
+    /// Submits request `name` as `requester`, stamped as admission would.
     pub(crate) async fn submit(&self, name: &str, requester: &str, mut spec: PublishRequestSpec) -> PublishRequest {
         let id = self.cluster_id().await;
         spec.requested_by = Some(self.stamper.requester(&id, &self.namespace, name, &spec, requester));
@@ -371,26 +371,26 @@ impl World {
         self.api::<PublishRequest>().must_get(name).await
     }
 
-    /// Adds a stamped review that the API server must store.
+    /// Adds a stamped review, and panics if the API server rejects it.
     pub(crate) async fn decide(&self, name: &str, reviewer: &str, decision: Decision) {
         let stored = self.review(name, reviewer, decision).await;
         stored.expect("the review is stored");
     }
 
-    /// Has ada ask for `value` at `api-version`, and waits until the request can be reviewed.
+    /// Submits `value` for `api-version` as ada, and waits until the request is pending review.
     pub(crate) async fn submit_pending(&self, name: &str, value: &str) -> PublishRequest {
         self.create_request(name, "ada", value).await;
         self.wait_state(name, "PendingReview").await
     }
 
-    /// The same, and has bob approve it; waits until it is published.
+    /// Submits `value` as ada, approves it as bob, and waits until it is published.
     pub(crate) async fn publish(&self, name: &str, value: &str) {
         self.submit_pending(name, value).await;
         self.decide(name, "bob", Decision::Approve).await;
         self.wait_state(name, "Published").await;
     }
 
-    /// Adds a stamped review, as admission lets it through.
+    /// Adds a review, stamped as admission would.
     pub(crate) async fn review(&self, name: &str, reviewer: &str, decision: Decision) -> kube::Result<PublishRequest> {
         let object = self.request(name).await;
         let stamp = self.stamper.review(&object, reviewer, decision);
@@ -401,7 +401,7 @@ impl World {
         .await
     }
 
-    /// Adds `review` to the status of `object`, whatever it says.
+    /// Adds an arbitrary `review` to the status of `object`, filling in a missing `reviewedDigest`.
     pub(crate) async fn add_review(&self, object: &PublishRequest, mut review: Value) -> kube::Result<PublishRequest> {
         if review.get("reviewedDigest").is_none() {
             review["reviewedDigest"] = json!(object.status.as_ref().and_then(|status| status.digest.clone()));
@@ -416,7 +416,7 @@ impl World {
         self.api().wait_until(name, state, predicate).await
     }
 
-    /// Waits until the request has a condition with this reason, and gives its message.
+    /// Waits until the request has a condition with this reason, and returns its message.
     pub(crate) async fn wait_reason(&self, name: &str, reason: &str) -> String {
         self.api::<PublishRequest>().wait_reason(name, reason).await
     }
@@ -425,7 +425,7 @@ impl World {
         self.api().wait_condition(CLUSTER, type_, status).await
     }
 
-    /// Waits until a condition of the cluster has this reason, and gives its message.
+    /// Waits until the cluster has a condition with this reason, and returns its message.
     pub(crate) async fn wait_cluster_reason(&self, reason: &str) -> String {
         self.api::<ConfmanCluster>().wait_reason(CLUSTER, reason).await
     }
@@ -434,7 +434,7 @@ impl World {
         self.api().wait_condition(name, type_, "True").await
     }
 
-    /// The operator's own view of the cluster.
+    /// Returns a client for the nodes' internal API, with the operator's client certificate.
     pub(crate) async fn operator_client(&self) -> OperatorClient {
         let node_clients = NodeClients::new(
             self.client.clone(),
@@ -444,7 +444,7 @@ impl World {
         node_clients.get(&cluster).await.expect("there is a courier")
     }
 
-    /// Waits until the namespace has the condition `type_` with this reason, and gives its message.
+    /// Waits until the namespace has the condition `type_` with this reason, and returns its message.
     pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {
         let predicate = |found: &Condition| found.type_ == type_ && found.reason == reason;
         self.api::<ConfigNamespace>()
@@ -452,21 +452,20 @@ impl World {
             .await
     }
 
-    /// The Events of this Kubernetes namespace.
     pub(crate) async fn events(&self) -> Vec<Event> {
         let events = self.api().list(&ListParams::default()).await;
         events.expect("Events can be listed").items
     }
 }
 
-/// A change of `api-version`.
+/// Builds a spec that sets `api-version` to `value`.
 pub(crate) fn request_spec(value: &str) -> PublishRequestSpec {
     let spec = json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": value,
         "reason": "a test"});
     serde_json::from_value(spec).expect("a spec")
 }
 
-/// A change of `key` to `v1`.
+/// Builds a spec that sets `key` to `v1`.
 pub(crate) fn request_for(key: &str) -> PublishRequestSpec {
     let key = key.to_owned();
     PublishRequestSpec {
@@ -475,7 +474,7 @@ pub(crate) fn request_for(key: &str) -> PublishRequestSpec {
     }
 }
 
-/// What the status has recorded: each step with its actor.
+/// Returns each recorded step with its actor.
 pub(crate) fn steps(status: &PublishRequestStatus) -> Vec<(&str, &str)> {
     let recorded = status.recorded.iter();
     recorded.map(|step| (step.step.as_str(), step.actor.as_str())).collect()

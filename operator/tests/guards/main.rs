@@ -1,5 +1,5 @@
-//! Everything together against a real API server: admission, policies, operator and nodes. What people write goes its whole way
-//! while all of it is as installed, and waits while a part is missing or altered.
+//! End-to-end test of admission, policies, operator and nodes against a real API server. Requests proceed while the
+//! policies, webhook and CRDs are as installed, and wait while any of them is missing or altered.
 
 use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
@@ -22,7 +22,7 @@ use kube::api::{ListParams, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
-/// Waits until the cluster has the condition with this status, and gives its message.
+/// Waits until the cluster has the condition with this status, and returns its message.
 async fn wait_cluster_condition(world: &World, type_: &str, status: &str) -> String {
     let api = world.api::<ConfmanCluster>("admin").await;
     let predicate = |condition: &Condition| condition.type_ == type_ && condition.status == status;
@@ -38,7 +38,7 @@ fn is_state(state: &'static str) -> impl Fn(&PublishRequest) -> bool {
     move |request| request.status.as_ref().and_then(|status| status.state.as_deref()) == Some(state)
 }
 
-/// A definition without one of its rules guards less, like a policy that is missing.
+/// A CRD that lacks one of its validation rules weakens admission, like a missing policy.
 async fn assert_missing_crd_rule_is_detected(world: &World, admin: &Client) {
     let crds = Api::<CustomResourceDefinition>::all(admin.clone());
     let change = async |operation: Value| {
@@ -57,12 +57,12 @@ async fn assert_missing_crd_rule_is_detected(world: &World, admin: &Client) {
     let lacks =
         "CustomResourceDefinition publishrequests.confman.io lacks a rule at v1alpha1: reviews cannot be removed";
     assert!(message.starts_with(lacks), "{message}");
-    // Where it stands among the others is all the same.
+    // The order of the rules does not matter.
     change(json!({"op": "add", "path": format!("{rules}/-"), "value": rule})).await;
     wait_cluster_condition(world, "AdmissionEnforced", "True").await;
 }
 
-/// Gives every webhook the selector that GKE Autopilot does, with `namespace` among the excluded.
+/// Gives every webhook the selector that GKE Autopilot adds, with `namespace` among the excluded.
 async fn exclude_like_autopilot(admin: &Client, namespace: &str) {
     let selector = json!({"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn",
         "values": ["kube-system", "gke-gmp-system", "gke-managed-cim", namespace]}]});
@@ -74,14 +74,15 @@ async fn exclude_like_autopilot(admin: &Client, namespace: &str) {
     patched.expect("it can be changed");
 }
 
-/// Why a replica that checks the guards does not sign the requester's stamp of `request`; none if it does.
+/// Returns why a replica that verifies the installation declines to sign the requester stamp of `request`, or `None` if
+/// it signs.
 async fn signing_error(request: &PublishRequest) -> Option<String> {
     let (replica, request) = (UnauthenticatedReplica::start(true).await, json!(request));
     let mac = &request["spec"]["requestedBy"]["signature"];
     replica.sign("publishrequests", &request, mac).await.err()
 }
 
-/// Each governance stamp follows the signed form of the one before.
+/// Asserts that each governance stamp chains to the signed form of the previous one.
 async fn assert_governance_stamps_chain(world: &World) {
     let api = world.api::<ConfigNamespace>("platform").await;
     for spec in [
@@ -99,7 +100,7 @@ async fn assert_governance_stamps_chain(world: &World) {
     }
 }
 
-/// Whoever has the operator's credential cannot use what the webhook gives a direct caller.
+/// Even with the operator's credential, a stamp from a direct webhook call is useless.
 async fn assert_nodes_reject_direct_stamp(world: &World, nodes: &LocalNodes, request: &PublishRequest) {
     let old = json!(request);
     let approval = review_json("bob", &json!({"reviewedDigest": old["status"]["digest"]}));
@@ -141,7 +142,7 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
     let excluded = World::new().await;
     let excluded_request = excluded.submit("ada", "early").await;
 
-    // The tests of admission leave out some Kubernetes namespaces by a label; whoever does that elsewhere has a reason.
+    // The test setup exempts some Kubernetes namespaces by label, which the operator reports as an alteration.
     let message = wait_cluster_condition(&world, "AdmissionEnforced", "False").await;
     let altered = "MutatingWebhookConfiguration confman-admission was altered at webhooks[0].namespaceSelector";
     assert!(message.starts_with(altered), "{message}");

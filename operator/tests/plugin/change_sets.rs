@@ -58,7 +58,7 @@ async fn change_set_is_published_and_reverted_atomically() {
         0,
         &["0 of 1 approvals"],
     );
-    // A key that the restore does not list would outlive it.
+    // The restore must be superseded, because a key that it does not list would survive it.
     let (restore, _) = run("kubectl confman review --context bob -o json");
     let restore: serde_json::Value = serde_json::from_str(&restore).expect("JSON");
     let restore = restore["items"][0]["metadata"]["name"].as_str().expect("a name");

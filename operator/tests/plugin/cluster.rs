@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
 const NAME: &str = "demo";
-/// The API key `ops`, which may look at everything.
+/// The API key `ops`, which may read everything.
 pub(crate) const OPS_API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 
 pub(crate) struct Cluster {
@@ -21,17 +21,17 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Waits until the config namespace is ready.
+    /// Starts the cluster and waits until the config namespace is ready.
     pub(crate) async fn serving() -> Self {
         Self::with_identity(Value::Null).await
     }
 
-    /// The same with `spec.identity`.
+    /// Like `serving`, with this `spec.identity`.
     pub(crate) async fn with_identity(identity: Value) -> Self {
         Box::pin(Self::start(identity, Value::Null)).await
     }
 
-    /// The same with `spec.defaults`.
+    /// Like `serving`, with this `spec.defaults`.
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
         Box::pin(Self::start(Value::Null, defaults)).await
     }
@@ -41,7 +41,8 @@ impl Cluster {
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;
         let nodes = LocalNodes::new(1);
-        // The tests of admission leave out some Kubernetes namespaces, so the guards are not as installed.
+        // The test setup exempts some Kubernetes namespaces from admission, so the operator must skip its installation
+        // check.
         let operator = world.run_operator(&nodes, true).await;
         let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(OPS_API_KEY.as_bytes()).to_string()}});
         world.api::<Secret>("admin").await.must_create(keys).await;
@@ -69,7 +70,7 @@ impl Cluster {
     }
 }
 
-/// Says of the pod what a kubelet would: the node runs in its place.
+/// Marks the pod as ready, as a kubelet would. The node process stands in for it.
 pub(crate) async fn mark_pod_ready(world: &World) {
     let pods = world.api::<Pod>("admin").await;
     let ready = json!({"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}});

@@ -1,4 +1,4 @@
-//! A `ConfigSet` through its life, and the commands that plan and copy changes.
+//! The life cycle of a `ConfigSet`, and the commands that plan and copy changes.
 
 use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetStatus, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
@@ -44,7 +44,7 @@ impl Fixture {
         );
     }
 
-    /// Applies `app` as `user`, and waits for the reason of `Ready`.
+    /// Applies `app` as `user`, and waits until `Ready` has this reason.
     async fn apply(&self, user: &str, spec: &str, reason: &str) -> ConfigSetStatus {
         self.write_manifest("app", spec);
         assert_shows(
@@ -104,7 +104,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     let requests = fixture.cluster.world.api::<PublishRequest>("admin").await;
     assert_shows(&fixture.run("kubectl confman submit payments/adopted 1"), 0, &[]);
     assert_shows(&fixture.confirm("approve --context cleo"), 0, &[]);
-    // Dan has no role, and does not learn that his guess is right.
+    // Dan has no role, so he must not learn that his guess of the live value is right.
     fixture.write_manifest("guess", "values: {adopted: 1}");
     assert_shows(&fixture.run("kubectl --context dan apply -f config/guess.yaml"), 0, &[]);
     let sets = fixture.cluster.world.api::<ConfigSet>("admin").await;
@@ -113,7 +113,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     let adopted = fixture.apply("ada", "values: {adopted: 1}", "Published").await;
     assert!(adopted.published_keys.is_empty());
 
-    // A newer edit withdraws the request, and its author still cannot approve.
+    // A newer edit withdraws the request, and the earlier author still cannot approve.
     let bobs = fixture
         .apply("bob", "values: {adopted: 1, host: db-0, port: 5432}", WAITING)
         .await;
@@ -140,7 +140,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     fixture.publish(&["-\"bad\"", "+\"db-1\""]).await;
     assert_shows(&fixture.run("kubectl confman get payments/host"), 0, &["db-1"]);
 
-    // A change from elsewhere stays until somebody asks, and a rejection is final.
+    // A change from elsewhere stays until someone resubmits, and a rejection is final.
     assert_shows(&fixture.run("kubectl confman submit payments/port 1"), 0, &[]);
     assert_shows(&fixture.confirm("approve --context cleo"), 0, &[]);
     assert_eq!(fixture.wait_ready_reason("Drifted").await.drifted_keys, ["port"]);

@@ -1,4 +1,4 @@
-//! Looser governance is decided about as publish requests are: after reading what gets looser.
+//! Reviewing a governance loosening with the plugin. As for a publish request, the reviewer first sees what changes.
 
 use crate::cluster::Cluster;
 use crate::reviews::assert_shows;
@@ -18,7 +18,7 @@ async fn second_admin_reviews_loosening_after_seeing_it() {
         assert_eq!(code, Some(0), "{screen}");
     };
 
-    // One root admin more.
+    // Add a root admin.
     request_change(
         "confmancluster/demo",
         r#"{"rootAdmins": ["user:platform", "user:bob", "user:cleo", "key:ops"]}"#,
@@ -32,7 +32,7 @@ async fn second_admin_reviews_loosening_after_seeing_it() {
     assert_shows(&output, 3, &["you have read sha256:0"]);
     let output = confirm("kubectl confman approve cluster/demo --context platform");
     assert_shows(&output, 3, &["nobody reviews their own request"]);
-    // Whom the nodes do not know reads what the object says.
+    // A user whom the nodes do not authenticate sees only what the object's status says.
     let (screen, code) = confirm("CONFMAN_API_KEY=revoked kubectl confman approve cluster/demo --context bob");
     let is_shown =
         screen.contains("user:cleo becomes admin of /") && screen.contains("The nodes do not show what else changes");
@@ -43,7 +43,7 @@ async fn second_admin_reviews_loosening_after_seeing_it() {
     let output = confirm("kubectl confman approve cluster/demo --context bob");
     assert_shows(&output, 4, &["cluster/demo has no pending governance change"]);
 
-    // One editor more, whom nobody wants.
+    // Add an editor, and reject that.
     request_change(
         "confignamespace/payments",
         r#"{"roles": {"editor": ["user:ada", "user:mallory"]}}"#,

@@ -1,4 +1,4 @@
-//! Files and `ConfigMaps` into a namespace and out again, through Kubernetes and without it.
+//! `import` and `export` of files and `ConfigMaps`, with and without Kubernetes.
 
 use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;

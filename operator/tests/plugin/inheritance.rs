@@ -15,7 +15,7 @@ use crate::terminal::Terminal;
 
 type CommandOutput = (String, Option<i32>);
 
-/// `payments` at `/teams/payments`, and its child `eu` once it is created.
+/// Fixture with `payments` at `/teams/payments` and, once created, its child `eu`.
 struct Hierarchy {
     cluster: Cluster,
     terminal: Terminal,
@@ -66,7 +66,8 @@ impl Hierarchy {
         created.await.expect("platform governs");
     }
 
-    /// Changes the spec of a namespace, and returns the message of the condition that answers it with `reason`.
+    /// Changes the spec of a namespace, waits for a condition with `reason` for that generation, and returns its
+    /// message.
     async fn change(&self, name: &str, spec: Value, reason: &str) -> String {
         let changed = self.namespaces.merge(name, &json!({"spec": spec})).await;
         let generation = changed.expect("platform governs").metadata.generation;
@@ -165,7 +166,7 @@ async fn child_schema_validates_parent_values() {
     tree.requests.wait_reason("high", "WaitingForReviews").await;
     tree.sets.wait_reason("app", "WaitingForReviews").await;
 
-    // An approval that the schema refused counts once the schema allows it.
+    // An approval that the schema rejected counts once the schema allows the value.
     let name = tree.submit("payments/retries 9", &[]);
     tree.change("eu", schema("retries", &json!({"maximum": 3})), "WaitingForReviews")
         .await;
@@ -233,7 +234,7 @@ async fn reviews_show_inherited_values_and_detect_outdated_pruning() {
     );
     tree.sets.wait_reason("app", "Published").await;
 
-    // A diff that is too long for a status is still against the inherited value.
+    // A diff that is too long for the status is still computed against the inherited value.
     assert_shows(&tree.terminal.capture("seq 1 5000 > old; seq 5001 10000 > new"), 0, &[]);
     tree.publish("payments/numbers --text --file old");
     let name = tree.submit("eu/numbers --text --file new", &[]);
@@ -273,7 +274,7 @@ async fn approved_inherit_change_waits_for_freeze() {
         message.contains("0 of 2 approvals; publishers count") && message.contains("is frozen"),
         "{message}"
     );
-    // Cleo is only a publisher, but reviewing a ConfigNamespace takes a Kubernetes right of its own.
+    // Cleo is a publisher, but reviewing a ConfigNamespace also needs its own Kubernetes permission.
     let bindings = tree.cluster.world.api::<RoleBinding>("admin").await;
     let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "confman-governor"});
     let binding =
@@ -322,7 +323,7 @@ async fn doctor_prints_command_that_protects_inherited_values() {
         "{screen}"
     );
 
-    // No object manages `/`, so its fix is this call.
+    // No object manages `/`, so its fix is this HTTP request.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let http = reqwest::Client::builder().no_proxy().build().expect("a client");
     let url = format!("{}/api/v1/namespaces/:workflow", tree.cluster.nodes.http_url(0));

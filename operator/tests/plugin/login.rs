@@ -1,4 +1,4 @@
-//! A kubeconfig is enough: reading, `whoami` and `doctor` without an API key.
+//! Kubernetes login: reading, `whoami` and `doctor` work with only a kubeconfig, without an API key.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! `kubectl confman` as people type it: against a real API server with admission, an operator, and a node.
+//! Tests that run `kubectl confman` from a shell, against a real API server with admission, an operator and a node.
 
 mod change_sets;
 mod cluster;

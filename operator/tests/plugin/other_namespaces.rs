@@ -1,13 +1,13 @@
-//! Clusters in other Kubernetes namespaces than the one that somebody works in.
+//! Clusters in a Kubernetes namespace other than the user's.
 
 use confman_operator_testing::world::World;
 use serde_json::json;
 
 use crate::terminal::Terminal;
 
-/// What `kubectl confman` says when it does not do what it is told.
+/// Runs `kubectl confman`, asserts that it fails, and returns its standard error.
 fn run_failing(terminal: &Terminal, arguments: &str) -> String {
-    // Nodes are looked for in pods, and there are none.
+    // Without a URL the plugin looks for pods, and there are none.
     let line = format!("env -u CONFMAN_URL kubectl confman {arguments}");
     let output = terminal.run(&line);
     assert!(!output.status.success(), "{output:?}");

@@ -51,7 +51,7 @@ async fn proxy_settings_are_honoured_like_kubectl() {
     let _proxy = AbortOnDropHandle::new(tokio::spawn(tunnel(listener, server, Arc::clone(&tunnels))));
     let terminal = Terminal::new(&world.namespace, String::new());
     let run = |line: &str| terminal.capture(line);
-    // Without a kubelet, the API server's answer to the port-forward is as far as it gets.
+    // There is no kubelet, so the command gets only as far as the API server's response to the port-forward.
     let is_proxied = |variables: &str| {
         let output = run(&format!(
             "env -u CONFMAN_URL {variables} kubectl confman get payments --context admin"

@@ -1,4 +1,4 @@
-//! What reviewers are shown before they agree, and what becomes of a request that nobody can review.
+//! What reviewers see before they approve, and what happens to a request that the cluster rejects.
 
 use std::process::Output;
 
@@ -7,13 +7,13 @@ use confman_operator_testing::wait::{ensure, eventually};
 use crate::cluster::Cluster;
 use crate::terminal::Terminal;
 
-/// Everything that is on the terminal afterwards, and the exit code.
+/// Returns standard output followed by standard error, and the exit code.
 pub(crate) fn screen_and_code(output: &Output) -> (String, Option<i32>) {
     let text = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     (text.concat(), output.status.code())
 }
 
-/// Asserts the exit code of what was [`screen_and_code`], and that each of `parts` is on the screen.
+/// Asserts the exit code in a result of [`screen_and_code`], and that the output contains each of `parts`.
 #[track_caller]
 pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32, parts: &[&str]) {
     let is_shown = parts.iter().all(|part| screen.contains(part));
@@ -27,19 +27,19 @@ async fn reviewers_approve_exactly_what_they_were_shown() {
     let run = |line: &str| terminal.capture(line);
     let approve = |line: &str| terminal.capture_confirmed(line);
 
-    // A new value is in the request, however long it is.
+    // A new value is read from the request, however long it is.
     run("seq 1 5000 | kubectl confman submit payments/numbers --text --file -");
     let output = approve("kubectl confman approve --context bob");
     assert_shows(&output, 0, &["+5000"]);
 
-    // What it takes the place of is in the nodes.
+    // The value that it replaces must be read from the nodes.
     run("seq 5001 10000 | kubectl confman submit payments/numbers --text --file -");
     let output = approve("CONFMAN_API_KEY=revoked kubectl confman approve --context bob");
     assert_shows(&output, 3, &["the diff above is truncated"]);
     let output = approve("kubectl confman approve --context bob");
     assert_shows(&output, 0, &["-5000", "+10000"]);
 
-    // What was asked for before is asked for anew, also when the request of then is gone.
+    // Repeating an earlier change creates a new request, even if the earlier object is gone.
     let name_of = |screen: &str| screen.split(':').next().unwrap_or_default().to_owned();
     for size in ["small", "large"] {
         let (screen, _) = run(&format!("kubectl confman submit payments/size {size}"));
@@ -50,7 +50,7 @@ async fn reviewers_approve_exactly_what_they_were_shown() {
     assert_shows(&output, 0, &["0 of 1 approvals"]);
     approve(&format!("kubectl confman approve {} --context bob", name_of(&output.0)));
 
-    // Two want another value for one key, and one comes first.
+    // Two requests compete for one key; publishing the first outdates the second.
     let [first, late] = ["red", "blue"].map(|colour| {
         let (screen, _) = run(&format!("kubectl confman submit payments/colour {colour}"));
         screen.split(':').next().unwrap_or_default().to_owned()
@@ -75,12 +75,12 @@ async fn rejected_submission_leaves_no_object_behind() {
     let (names, _) = run("kubectl get publishrequests -o name");
     assert!(!names.contains("colour"), "{names}");
 
-    // One that was applied by hand is taken back.
+    // A rejected request that was applied by hand is deleted by `withdraw`.
     run("kubectl confman render payments/colour red --expected-version 7 | kubectl apply -f -");
     let output = run("kubectl confman withdraw");
     assert_shows(&output, 0, &["deleted"]);
 
-    // What no object may hold is written to the nodes, and asked for by its digest.
+    // A draft's value goes to the nodes, and the object holds only its digest.
     let output = run("kubectl confman submit payments/long many-words --draft");
     assert_shows(&output, 0, &["0 of 1 approvals"]);
     run("printf '\\377\\376' | kubectl confman submit payments/store --file -");

@@ -1,6 +1,7 @@
-//! `docs/reference/kubectl-confman.md` is a session: every command in it is typed here, in order, and must print what stands below it.
+//! Replays `docs/reference/kubectl-confman.md` as a session: every command in it runs in order, and must print the
+//! output shown below it.
 //!
-//! `make screens` records them anew.
+//! `make screens` records the output again.
 
 use std::path::Path;
 use std::process::Output;
@@ -8,11 +9,11 @@ use std::process::Output;
 use crate::cluster::Cluster;
 use crate::terminal::Terminal;
 
-/// Begins a screen in the page.
+/// Opens a terminal transcript in the page.
 const CONSOLE_FENCE: &str = "```console";
 const CLOSING_FENCE: &str = "```";
 const PROMPT: &str = "$ ";
-/// Ends a question of the plugin.
+/// The end of the plugin's confirmation prompt.
 const CONFIRM_PROMPT: &str = "[y/N] ";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -22,7 +23,7 @@ async fn documented_transcripts_match_actual_output() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     let recorded = tokio::task::spawn_blocking(move || record(&page, &terminal)).await;
-    // The Kubernetes namespace of a test has another name each time.
+    // The test's Kubernetes namespace has a random name.
     let recorded = recorded
         .expect("it does not panic")
         .replace(&cluster.world.namespace, "config");
@@ -41,7 +42,7 @@ async fn documented_transcripts_match_actual_output() {
     assert_eq!(page.lines().count(), recorded.lines().count(), "run `make screens`");
 }
 
-/// The page with what each of its commands prints now.
+/// Runs the page's commands, and returns the page with their current output.
 fn record(page: &str, terminal: &Terminal) -> String {
     let mut recorded = String::new();
     let mut in_screen = false;
@@ -61,7 +62,7 @@ fn record(page: &str, terminal: &Terminal) -> String {
     recorded
 }
 
-/// What asks is answered with yes, by somebody who sits there.
+/// Runs `command`, answering `y` on a pseudo-terminal if it prompts.
 fn run(terminal: &Terminal, command: &str) -> Output {
     let prompts = ["approve", "reject", "publish"]
         .iter()
@@ -73,8 +74,8 @@ fn run(terminal: &Terminal, command: &str) -> Output {
     }
 }
 
-/// What is on the terminal in the end: an erased line leaves what was written after that, and an answer ends its line. Progress on
-/// standard error is passed over, and an error is not.
+/// Reconstructs the final terminal contents: erased lines are dropped and the typed answer is added. Standard error is
+/// included only on failure.
 fn transcript(output: &Output) -> String {
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     if !output.status.success() {
@@ -89,7 +90,7 @@ fn transcript(output: &Output) -> String {
     }
 }
 
-/// A line without what is different each time: digests, ids, times, ages and sizes.
+/// Masks the parts of a line that vary between runs: digests, IDs, times, ages and sizes.
 fn normalize(line: &str) -> String {
     let words = line.split_whitespace().map(|word| {
         let bare = word.trim_matches(|letter: char| !letter.is_ascii_alphanumeric());

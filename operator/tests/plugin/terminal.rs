@@ -1,4 +1,4 @@
-//! People at their terminals: each runs the plugin with a kubeconfig, and some of them answer what it asks.
+//! Runs shell commands with the plugin on `PATH` and a test kubeconfig, optionally answering its prompts.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -10,14 +10,15 @@ use serde_json::Value;
 
 use crate::reviews::screen_and_code;
 
-/// Where a command is run.
+/// A shell environment with its own working directory, kubeconfig and login cache.
 pub(crate) struct Terminal {
     directory: tempfile::TempDir,
     url: String,
 }
 
 impl Terminal {
-    /// With a kubeconfig whose contexts are in the Kubernetes namespace `namespace`, and nodes at `url`; ada's is the current one.
+    /// Creates a terminal whose kubeconfig contexts use `namespace` and whose nodes are at `url`. The current context
+    /// is ada's.
     pub(crate) fn new(namespace: &str, url: String) -> Self {
         let directory = tempfile::tempdir().expect("a temporary folder");
         let pki = pki_path("ca.crt");
@@ -46,27 +47,27 @@ impl Terminal {
         std::fs::write(path, text).expect("it can be written");
     }
 
-    /// Runs a line that begins with `kubectl confman`; nobody answers if it asks something.
+    /// Runs a shell command line without standard input, so prompts fail.
     pub(crate) fn run(&self, line: &str) -> Output {
         self.command("bash", &["-c", line]).output().expect("bash can be run")
     }
 
-    /// The screen and exit code of [`Self::run`], for an async test whose other tasks must keep running.
+    /// Returns the output and exit code of [`Self::run`], without blocking the other tasks of an async test.
     pub(crate) fn capture(&self, line: &str) -> (String, Option<i32>) {
         tokio::task::block_in_place(|| screen_and_code(&self.run(line)))
     }
 
-    /// Like [`Self::capture`], on a terminal where the user confirms with `y`.
+    /// Like [`Self::capture`], on a pseudo-terminal where the user confirms with `y`.
     pub(crate) fn capture_confirmed(&self, line: &str) -> (String, Option<i32>) {
         tokio::task::block_in_place(|| screen_and_code(&self.run_with_input(line, "y")))
     }
 
-    /// Starts one that goes on until it is dropped.
+    /// Starts a background command, which is killed when the handle is dropped.
     pub(crate) fn start(&self, line: &str) -> tokio::process::Child {
         self.start_with(line, Stdio::inherit())
     }
 
-    /// The same with this standard output.
+    /// Like `start`, with this standard output.
     pub(crate) fn start_with(&self, line: &str, stdout: Stdio) -> tokio::process::Child {
         let mut command = tokio::process::Command::from(self.command("bash", &["-c", line]));
         command
@@ -76,7 +77,7 @@ impl Terminal {
             .expect("bash can be run")
     }
 
-    /// Runs it on a terminal, where somebody types `answer`.
+    /// Runs a command line on a pseudo-terminal and types `answer`.
     pub(crate) fn run_with_input(&self, line: &str, answer: &str) -> Output {
         let mut command = self.command("script", &["--quiet", "--return", "--command", line, "/dev/null"]);
         let command = command
@@ -115,13 +116,14 @@ impl Terminal {
     }
 }
 
-/// Where the local Kubernetes has its `kubectl`.
+/// Returns the directory that holds the local Kubernetes' `kubectl`.
 fn kubernetes_bin_dir() -> PathBuf {
     let home = std::env::var_os("HOME").expect("there is a home");
     Path::new(&home).join(".cache/confman/kube/bin")
 }
 
-/// Beside this test's own program, where Cargo puts it; kubectl finds it by its name.
+/// Returns the path of the plugin, which Cargo builds into the directory above the test binary. kubectl finds it by
+/// name.
 fn plugin_binary() -> PathBuf {
     let test_binary = std::env::current_exe().expect("this program has a path");
     let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");

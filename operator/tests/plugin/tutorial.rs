@@ -11,7 +11,7 @@ async fn tutorial_commands_produce_documented_output() {
     let page = std::fs::read_to_string(path).expect("the page can be read");
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    // `platform` is a root admin here, and gets the Kubernetes rights that the demo's admin has.
+    // `platform` is a root admin here, and gets the Kubernetes permissions of the demo's admin.
     let admin = "kubectl --context admin create rolebinding tutorial --clusterrole cluster-admin --user platform \
                  && kubectl config use-context platform \
                  && timeout 30 bash -c 'until kubectl auth can-i create roles; do :; done'";

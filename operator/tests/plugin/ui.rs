@@ -1,4 +1,4 @@
-//! `kubectl confman ui`: who gets in, and that submissions and reviews go through the API server.
+//! `kubectl confman ui`: access control, and that submissions and reviews go through the API server.
 
 use std::process::Stdio;
 
@@ -15,7 +15,7 @@ use crate::terminal::Terminal;
 
 const NAMESPACE: &str = "/teams/payments";
 
-/// One person's running console.
+/// A running `ui` process for one user.
 struct Console {
     link: String,
     origin: String,
@@ -83,7 +83,7 @@ async fn two_users_review_in_browser() {
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     apply_config_set(&terminal);
-    // Both are publishers, so only the four-eyes rule refuses a self-approval.
+    // Both are publishers, so only the two-person rule rejects a self-approval.
     let first = Console::start(&terminal, "cleo").await;
     let second = Console::start(&terminal, "bob").await;
     let status = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/console"))

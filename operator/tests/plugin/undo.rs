@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
-/// Changes the spec of `payments`, and waits until that is in force.
+/// Changes the spec of `payments`, and waits until the change is applied.
 async fn tighten(cluster: &Cluster, spec: Value) {
     let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
     let changed = namespaces.merge("payments", &json!({"spec": spec})).await;
@@ -21,7 +21,7 @@ async fn tighten(cluster: &Cluster, spec: Value) {
     namespaces.wait_message("payments", "it is in force", is_declared).await;
 }
 
-/// Runs `submit` as Ada, and gives the name of the request.
+/// Runs `submit` as Ada, and returns the name of the request.
 fn submit(terminal: &Terminal, arguments: &str) -> String {
     let output = terminal.capture(&format!("kubectl confman submit {arguments}"));
     assert_shows(&output, 0, &["0 of 1 approvals"]);
@@ -49,7 +49,7 @@ async fn one_user_undoes_change_within_undo_window() {
     let undelivered = run("kubectl confman submit payments/limit 1 --wait=delivered");
     assert_shows(&undelivered, 2, &["has no spec.projections[].rollout"]);
 
-    // The approver undoes it. The first request is void by then, and the nodes say so.
+    // The approver undoes the second request. The first can no longer be undone, because its key has changed.
     let first = submit(&terminal, "payments/limit 1");
     assert_shows(
         &confirm("approve --context bob"),
@@ -152,7 +152,7 @@ async fn approved_requests_wait_for_schedule_and_freeze() {
         &["approved; /teams/payments is frozen"],
     );
 
-    // Lifting it needs another admin. Then the leader publishes, and the statuses follow.
+    // Lifting the freeze needs another admin. The leader then publishes, and the statuses follow.
     let lifted = namespaces.merge("payments", &json!({"spec": {"freeze": null}})).await;
     lifted.expect("platform governs");
     namespaces.wait_condition("payments", "GovernancePending", "True").await;

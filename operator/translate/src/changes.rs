@@ -1,4 +1,5 @@
-//! What a request changes, as text for people: lines that begin with `-`, `+` or a space, as in a unified diff.
+//! Renders the changes in a request as text, in lines that begin with `-`, `+` or a space like a unified diff. The
+//! operator writes a truncated form to `status.diff`; the plugin shows the full form.
 
 use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
 use confman_api::ids::RequestId;
@@ -10,22 +11,22 @@ use similar::{ChangeTag, TextDiff};
 pub use crate::compat::changes::*;
 use crate::text::{escape_unprintable, truncate};
 
-/// Longest text: a status stays small.
+/// Size limit of the diff in a status, which must stay small.
 const MAX_BYTES: usize = 16 * 1024;
-/// Begins the last line of what was cut.
+/// Start of the last line of a truncated diff.
 const TRUNCATION_PREFIX: &str = " (cut here: ";
-/// Begins the note on a value of another type.
+/// Start of the note that a value's type changes.
 const TYPE_CHANGE_PREFIX: &str = "(the type changes from ";
-/// Begins the note that stands for a secret.
+/// Start of the note that replaces a secret value.
 const SECRET_PREFIX: &str = "a secret value, which is not shown: ";
-/// Longest line.
 const MAX_LINE_BYTES: usize = 2 * 1024;
-/// Lines around a change that are shown with it.
+/// Number of unchanged lines shown around a change.
 const CONTEXT_LINES: usize = 3;
-/// Between more changed lines than this nobody looks for what they have in common: all go and all come.
+/// Above this many differing lines, no line diff is computed: all old lines are removed and all new ones added.
 const MAX_COMPARED_LINES: usize = 2_000;
 
-/// The text of `diff`, which is of the request `id`: at most 16 KiB; the last line says if there is more.
+/// Renders `diff` for the status of request `id`, in at most 16 KiB. If truncated, the last line says where to find the
+/// rest.
 pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
     let hint = format!("{TRUNCATION_PREFIX}all of it is at /api/v1/publish-requests/{id} of a node)");
     let mut writer = DiffWriter::new(MAX_BYTES - hint.len(), MAX_LINE_BYTES);
@@ -36,14 +37,14 @@ pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
     writer.text.trim_end_matches('\n').to_owned()
 }
 
-/// Whether there is more than `text`, which a status shows.
+/// Returns whether `text`, a diff from a status, is truncated.
 pub fn is_truncated(text: &str) -> bool {
     text.lines()
         .last()
         .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
-/// All that changes from one value to another, however long that is.
+/// Renders the full diff between two values, without a size limit.
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     compare_sides(
@@ -54,14 +55,14 @@ pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>)
     writer.text
 }
 
-/// All of `diff`, however long it is.
+/// Renders all of `diff`, without a size limit.
 pub fn render_full(diff: &DiffView) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     write_diff(diff, &mut writer);
     writer.text
 }
 
-/// The text of the change that takes back the one in `text`.
+/// Returns the rendered diff that reverses the one in `text`.
 pub fn inverse(text: &str) -> String {
     let lines: Vec<_> = text.lines().collect();
     let is_change = |line: &str| line.starts_with(['-', '+']);
@@ -82,7 +83,7 @@ pub fn inverse(text: &str) -> String {
     inverse.join("\n")
 }
 
-/// Turns around the notes that have a direction.
+/// Reverses the notes that have a direction: type changes, and added or removed secrets.
 fn inverse_note(line: &str) -> String {
     let note = line.trim_start();
     let types = note
@@ -120,7 +121,7 @@ fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
     }
 }
 
-/// One side of a change.
+/// The old or new value of a change, split into display lines.
 struct DiffSide {
     value_type: ValueType,
     lines: Vec<String>,
@@ -142,9 +143,9 @@ impl DiffSide {
         }
     }
 
-    /// Text of several lines as it is, everything else as JSON.
+    /// Shows multi-line text verbatim, and everything else as pretty-printed JSON.
     fn from_json(json: &str) -> Self {
-        // Whatever is in the cluster can be parsed.
+        // Values from the cluster always parse, so the fallback is only defensive.
         let value = serde_json::from_str(json).unwrap_or_else(|_| Value::from(json));
         let value_type = match &value {
             Value::Null => ValueType::Null,
@@ -160,14 +161,15 @@ impl DiffSide {
     }
 }
 
-/// A text may look exactly like the JSON that it takes the place of, so another type is said in words.
+/// Writes the diff of two values. A type change gets a note, because a string can look exactly like the JSON it
+/// replaces.
 fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut DiffWriter) {
     if let (Some(before), Some(after)) = (&before, &after) {
         let (old, new) = (before.value_type, after.value_type);
         if old != new {
             writer.push_line(' ', &format!("{TYPE_CHANGE_PREFIX}{old} to {new})"));
         } else if before.lines == after.lines {
-            // A text and an address of a secret are the same JSON.
+            // A string and a secret reference have the same JSON form.
             writer.push_line(' ', "(the type changes, and what it says does not)");
         }
     }
@@ -175,7 +177,8 @@ fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut
     compare_lines(&lines(before), &lines(after), writer);
 }
 
-/// What both begin and end with is skipped first, so that a small change of a long text is found whatever its length.
+/// Writes a line diff. The common prefix and suffix are skipped first, so a small change is found in a text of any
+/// length.
 fn compare_lines(before: &[String], after: &[String], writer: &mut DiffWriter) {
     let same = |(first, second): &(&String, &String)| first == second;
     let front = before
@@ -214,7 +217,7 @@ fn compare_lines(before: &[String], after: &[String], writer: &mut DiffWriter) {
     }
 }
 
-/// Lines until there is no more room.
+/// Collects diff lines up to a size limit, and records whether anything was dropped.
 struct DiffWriter {
     text: String,
     max_bytes: usize,

@@ -1,4 +1,5 @@
-//! What governs a cluster as a whole, as the state machine has it. What its governance stamp binds is made here alone.
+//! Converts a `ConfmanCluster` spec to the state machine's cluster-wide governance. This is the only place that builds
+//! what a cluster's governance stamp binds.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use super::identity::convert_identity;
 use super::namespace::{convert_retention, convert_workflow};
 use super::{FieldError, parse_subjects};
 
-/// Root admins, identity and delegations.
+/// Converts the root admins, identity settings and delegations in `spec`.
 pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
     Ok(ClusterGovernance {
         root_admins: parse_subjects("spec.rootAdmins", &spec.root_admins)?
@@ -23,7 +24,7 @@ pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance
     })
 }
 
-/// A warning if fewer than two root admins can count as people. A group may have any number of them.
+/// Returns a warning if fewer than two root admins can count as people. A group is assumed to have enough members.
 pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
     let ClusterGovernance {
         root_admins, identity, ..
@@ -43,7 +44,7 @@ pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
     ))
 }
 
-/// What holds where no namespace says otherwise: the workflow of `/`, and how long versions stay.
+/// Returns the cluster defaults: the workflow of `/` and the history retention.
 pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<HistoryRetention>), FieldError> {
     let Some(defaults) = &spec.defaults else {
         return Ok((Workflow::REVIEWED, None));

@@ -1,4 +1,8 @@
-//! From a `ConfigSet` to the `PublishRequest` for its last edit. Admission stamps that request, and the operator creates it.
+//! The rules that turn an edit of a `ConfigSet` into a `PublishRequest`.
+//!
+//! `classify_write` decides whether a write is a new edit, which keys it prunes, and who counts as a contributor.
+//! Admission stamps the resulting request, and the operator creates it with `build_request`. The plugin uses the same
+//! rules for `diff -f` and `render`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +21,13 @@ use super::text::truncate;
 use super::{FieldError, all_or_errors, has_large_number, terms};
 pub use crate::compat::config_set::*;
 
-/// Leaves room for the suffix in a request's name.
+/// Longest part of a request's name taken from the `ConfigSet`, leaving space for the nonce suffix.
 const MAX_PREFIX_CHARS: usize = 200;
 
-/// What a write of a `ConfigSet` means.
+/// The effect of creating or updating a `ConfigSet`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WriteEffect {
-    /// The same values again: the last edit stays.
+    /// Nothing relevant changed, so the last edit stays current.
     Unchanged,
     /// There is nothing to publish or delete.
     Empty,
@@ -31,7 +35,7 @@ pub enum WriteEffect {
     Edit(Box<PublishRequestSpec>),
 }
 
-/// Each entry of the spec with the name of its map.
+/// Returns every entry of the spec, sorted by key, with the name of the map that holds it.
 fn entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     let put = |key: &String, fill: &dyn Fn(&mut KeyChange)| {
         let mut change = KeyChange {
@@ -58,7 +62,7 @@ fn entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     all
 }
 
-/// Whether `value` is or has a null.
+/// Returns whether `value` is or contains a null.
 pub fn has_null(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -68,7 +72,7 @@ pub fn has_null(value: &Value) -> bool {
     }
 }
 
-/// The desired values, or every entry that is invalid.
+/// Parses the desired values. The error lists the invalid entries.
 pub fn desired_values(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, ConfigValue>, FieldError> {
     let entries = entries(spec);
     check_key_count(entries.len())?;
@@ -103,7 +107,7 @@ fn check_key_count(keys: usize) -> Result<(), FieldError> {
     Ok(())
 }
 
-/// The keys that `stored` has published and `spec` would prune.
+/// Returns the keys that `stored` has published and `spec` would prune.
 fn keys_to_prune(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String> {
     let Some(status) = stored.and_then(|stored| stored.status.as_ref()).filter(|_| spec.prune) else {
         return Vec::new();
@@ -113,7 +117,7 @@ fn keys_to_prune(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String
     published.filter(|key| !listed.contains(*key)).cloned().collect()
 }
 
-/// The authors of the edits of `stored` that are not published.
+/// Returns the authors of the unpublished edits of `stored`.
 fn unpublished_authors(stored: &ConfigSet) -> impl Iterator<Item = &String> {
     let published = stored.status.as_ref().and_then(|status| status.published_edit.as_ref());
     let edit = stored.spec.edit.iter();
@@ -126,14 +130,14 @@ fn is_resubmitted(stored: &ConfigSet, new: &ConfigSet) -> bool {
     annotation(new).is_some() && annotation(new) != annotation(stored)
 }
 
-/// The last edit, while its request can still be published.
+/// Returns the last edit if its request can still be published.
 fn open_edit(stored: &ConfigSet) -> Option<&ConfigSetEdit> {
     let edit = stored.spec.edit.as_ref()?;
     let Some(status) = &stored.status else {
         return Some(edit);
     };
     let nonce = &edit.requested_by.nonce;
-    // Just after an edit, the status is still about the request before it.
+    // Right after an edit, the status still describes the previous request.
     let name = request_name(stored.metadata.name.as_deref().unwrap_or_default(), nonce);
     let is_current = status.request.as_ref().is_none_or(|request| *request == name);
     let state = status.request_state.as_deref().filter(|_| is_current);
@@ -141,26 +145,26 @@ fn open_edit(stored: &ConfigSet) -> Option<&ConfigSetEdit> {
     (is_open && status.published_edit.as_ref() != Some(nonce)).then_some(edit)
 }
 
-/// Whether `spec` adds an author while the request, which does not exclude them, can still be approved.
+/// Returns whether `spec` adds an author to an open request. That request does not yet bar them from approving.
 fn adds_author(stored: &ConfigSet, spec: &ConfigSetSpec) -> bool {
     let known: Vec<_> = unpublished_authors(stored).collect();
     open_edit(stored).is_some() && spec.on_behalf_of.iter().any(|name| !known.contains(&name))
 }
 
-/// Whether `spec` changes the terms of an open request, to `wanted`.
+/// Returns whether `spec` changes the terms of an open request to `new_terms`.
 fn changes_terms(stored: &ConfigSet, spec: &ConfigSetSpec, new_terms: Terms) -> bool {
-    // Compared with the spec too: `wanted` changes by itself once `publishAt` passes.
+    // Compare the specs too, because `new_terms` changes by itself once `publishAt` passes.
     terms::from_config_set(&stored.spec) != terms::from_config_set(spec)
         && open_edit(stored).is_some_and(|edit| terms::from_edit(edit) != Ok(new_terms))
 }
 
-/// The `publishAt` that has passed and is left over from an earlier write. Edits ignore it.
+/// Returns `publishAt` if it has passed and is left over from an earlier write. Edits ignore such a time.
 pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
     let at = terms::from_config_set(spec).ok()?.publish_at.filter(|at| *at <= now)?;
     (terms::from_config_set(&stored.spec).ok()?.publish_at == Some(at)).then_some(at)
 }
 
-/// The terms of a request that `spec` would make now.
+/// Returns the terms of a request created from `spec` at `now`.
 fn terms_for_new_request(
     stored: Option<&ConfigSet>,
     spec: &ConfigSetSpec,
@@ -174,7 +178,7 @@ fn terms_for_new_request(
     Ok(new_terms)
 }
 
-/// The keys that were changed from elsewhere, and that `spec` sets back although their value in it is not edited.
+/// Returns the drifted keys that `spec` would reset although this edit does not touch their values.
 pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
     let drifted = stored.status.as_ref().map(|status| &status.drifted_keys);
     let Some(drifted) = drifted.filter(|keys| !keys.is_empty()) else {
@@ -190,7 +194,7 @@ pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<
     drifted.iter().map(String::as_str).filter(is_unedited).collect()
 }
 
-/// The reason that reviewers read. It names what is overwritten first, since the editor may not have meant that.
+/// Builds the reason shown to reviewers. Overwritten keys come first, since the editor may not have intended that.
 fn request_reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<String> {
     let keys = stored.map(|stored| overwritten_keys(stored, spec)).unwrap_or_default();
     if keys.is_empty() {
@@ -204,7 +208,7 @@ fn request_reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<St
     Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }
 
-/// What it means that `username` writes `new` over `stored`.
+/// Decides what it means that `username` writes `new` over `stored`: no change, nothing to publish, or a new edit.
 pub fn classify_write(
     stored: Option<&ConfigSet>,
     new: &ConfigSet,
@@ -244,13 +248,14 @@ pub fn classify_write(
     Ok(WriteEffect::Edit(Box::new(request)))
 }
 
-/// The request that `spec` stands for over `stored`, whether or not it is a new edit.
+/// Returns the request that `spec` implies over `stored`, whether or not it is a new edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
     let terms = terms_for_new_request(stored, spec, now).unwrap_or_default();
     build_request_spec(spec, &keys_to_prune(stored, spec), None, Vec::new(), terms)
 }
 
-/// It lists every key, changed or not: the node works out the difference, so nobody else can choose a part.
+/// Builds a request spec that lists every key, changed or not. The node computes the difference, so nobody else can
+/// select a subset.
 fn build_request_spec(
     spec: &ConfigSetSpec,
     deletes: &[String],
@@ -274,19 +279,19 @@ fn build_request_spec(
     }
 }
 
-/// Name of the request for the edit with this nonce.
+/// Returns the name of the request for the edit with this nonce.
 pub fn request_name(set: &str, nonce: &str) -> String {
     let prefix: String = set.chars().take(MAX_PREFIX_CHARS).collect();
     let suffix: String = nonce.chars().take(8).collect();
     format!("{}-{suffix}", prefix.trim_end_matches(['.', '-']))
 }
 
-/// The digest that the stamp of a request with this spec binds.
+/// Returns the digest that the stamp of a request with this spec binds.
 pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
     request_spec(spec).map(|spec| spec_digest(&spec))
 }
 
-/// The request for the last edit of `set`; none unless its stamp is of the values that `set` has now.
+/// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
 pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
     let terms = terms::from_edit(edit).ok()?;

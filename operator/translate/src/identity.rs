@@ -1,4 +1,4 @@
-//! What can authenticate people in a cluster, from its spec.
+//! Converts `spec.identity` of a `ConfmanCluster` to the nodes' authentication settings.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::FieldError;
 use super::namespace::parse_subject;
 
-/// What `field` of the spec says; nothing can log anybody in where it says nothing.
+/// Converts and validates the identity settings at `field`. If they are absent, no login source is trusted.
 ///
 /// # Errors
-/// Names the field that breaks a limit.
+/// Names the field that is invalid or exceeds a limit.
 pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Identity, FieldError> {
     let Some(given) = given else {
         return Ok(Identity::default());
@@ -24,7 +24,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         issuers,
         client_ca_pem,
         humans,
-        // Only admission asks for them: what a stamp carries is up to whoever signs it.
+        // Only admission uses this: the signer decides which groups a stamp carries.
         groups: _,
         aliases,
         anonymous_reads,
@@ -32,7 +32,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     let numbered = issuers.iter().enumerate();
     let issuers = numbered.map(|(index, given)| {
         let field = format!("{field}.issuers[{index}]");
-        // What is left to be wrong is the name of an algorithm.
+        // The only thing that can still be invalid is an algorithm name.
         let unknown = |error| FieldError::new(&format!("{field}.algorithms"), error);
         serde_json::from_value(issuer_json(&field, given)?).map_err(|error: serde_json::Error| unknown(error))
     });
@@ -71,7 +71,7 @@ fn convert_preset(preset: IdentityPreset) -> Preset {
     }
 }
 
-/// As the nodes write it, which knows what holds where nothing is said.
+/// Builds the issuer in the nodes' JSON form, so that deserializing it applies the nodes' defaults.
 fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
     let Issuer {
         realm,

@@ -1,19 +1,19 @@
-//! What reviewers are told about inheritance, in the same words in a status and in the plugin.
+//! Describes the effect of a request on inherited values, in the same words for a status and for the plugin.
 
 use confman_api::effective_change::EffectiveChangeView;
 use confman_api::publish_request::{PublishRequestView, ReviewView};
 
 use crate::text::{escape_unprintable, truncate};
 
-/// What `needsAdmin` asks of a request for values.
+/// Explains `needsAdmin` for a request that changes values.
 pub const NEEDS_ADMIN: &str = "an admin of the namespace and of its parent must be among the approvers, because it \
                                overrides a descendant's value as final";
 
-/// Keys that a status lists.
+/// Maximum number of keys that a status lists.
 const MAX_LISTED_KEYS: usize = 50;
 const MAX_LINE_BYTES: usize = 2048;
 
-/// `review.effective` of `request`, a line for each key. A descendant's key has its whole path.
+/// Formats `review.effective` as one line per key. Keys of descendant namespaces are shown with their full path.
 pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
     let line = |change: &EffectiveChangeView| {
         let key = if change.namespace == request.namespace {
@@ -27,7 +27,7 @@ pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
     changes.map(line).collect()
 }
 
-/// The approvals of a governance change, such as `1 of 2 approvals`; none if one is enough.
+/// Formats the approvals of a governance change, such as `1 of 2 approvals`. `None` if one approval is enough.
 pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     let (counted, needed) = (review.approvals_counted.len(), review.approvals_needed);
     let by_whom = if review.needs_admin {
@@ -38,7 +38,7 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     (needed > 1).then(|| format!("{counted} of {needed} approvals{by_whom}"))
 }
 
-/// As many of `lines` as a status has room for, and a count of the rest.
+/// Truncates `lines` to fit in a status, and appends a count of the omitted ones.
 pub fn excerpt(lines: &[String]) -> Vec<String> {
     let rest = lines.len().saturating_sub(MAX_LISTED_KEYS);
     let listed = lines
@@ -48,7 +48,7 @@ pub fn excerpt(lines: &[String]) -> Vec<String> {
     listed.chain((rest > 0).then(|| format!("and {rest} more"))).collect()
 }
 
-/// Whether an [`excerpt`] leaves keys out.
+/// Returns whether an [`excerpt`] omits keys.
 pub fn is_truncated(writer: &[String]) -> bool {
     writer.len() > MAX_LISTED_KEYS
 }

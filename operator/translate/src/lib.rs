@@ -1,5 +1,8 @@
-//! Between the fields of Kubernetes objects and the types of the state machine, the same for admission and controllers:
-//! what admission signs is what a node verifies.
+//! Converts between Kubernetes objects (`confman-crds`) and the state machine's types, validating fields on the way.
+//!
+//! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
+//! verifies. It also holds the rules for `ConfigSet` edits (`config_set`) and the text that reviewers read (`changes`,
+//! `inheritance`). It does no I/O.
 
 #[doc(hidden)]
 #[rustfmt::skip]
@@ -36,19 +39,19 @@ pub use namespace::{
 pub use request::request_spec;
 pub use webhook::secret_file;
 
-/// A field that cannot be understood: its name as the user wrote it, what is wrong, and the limit.
+/// An invalid field of a Kubernetes object.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {detail}")]
 pub struct FieldError {
     /// Path of the field in the object, such as `spec.key`.
     pub field: String,
-    /// What is wrong with it.
+    /// What is wrong with the field, including any limit that it exceeds.
     pub detail: String,
 }
 
 impl FieldError {
-    /// `field` is wrong because of `detail`.
-    #[expect(clippy::needless_pass_by_value, reason = "an error is given away")]
+    /// Creates an error for the field at path `field`.
+    #[expect(clippy::needless_pass_by_value, reason = "callers pass errors by value")]
     pub fn new(field: &str, detail: impl ToString) -> Self {
         Self {
             field: field.to_owned(),
@@ -57,10 +60,11 @@ impl FieldError {
     }
 }
 
-/// Deepest nesting of `spec.value` and `spec.json`.
+/// Maximum nesting depth of `spec.value` and `spec.json`.
 pub const MAX_DEPTH: usize = 32;
 
-/// Refuses JSON text that is nested too deeply, without parsing it: deep text is what parsers fail at.
+/// Rejects JSON text that is nested too deeply. It does not parse the text, because deep nesting is what breaks
+/// parsers.
 pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
     let depth = nesting_depth(text.as_bytes());
     if depth > MAX_DEPTH {
@@ -72,7 +76,7 @@ pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
     Ok(())
 }
 
-/// Whether `value` has a number beyond those that a double counts one by one.
+/// Returns whether `value` contains a number above 2^53 in magnitude, where an `f64` no longer holds every integer.
 pub fn has_large_number(value: &Value) -> bool {
     const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
     match value {
@@ -83,7 +87,7 @@ pub fn has_large_number(value: &Value) -> bool {
     }
 }
 
-/// How deep objects and arrays are nested in JSON text.
+/// Returns the maximum nesting depth of objects and arrays in JSON text.
 pub fn nesting_depth(text: &[u8]) -> usize {
     let (mut depth, mut deepest, mut in_string, mut escaped) = (0_usize, 0, false, false);
     for byte in text {
@@ -102,7 +106,7 @@ pub fn nesting_depth(text: &[u8]) -> usize {
     deepest
 }
 
-/// `requestedBy` as it stands in an object.
+/// Converts a requester stamp to the `requestedBy` field of an object.
 pub fn requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
     let RequesterStatement {
         cluster_id,
@@ -126,7 +130,7 @@ pub fn requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
     }
 }
 
-/// The requester's stamp of the object `kubernetes_namespace/name`.
+/// Reconstructs the requester stamp from `requestedBy` of the object `kubernetes_namespace/name`.
 pub fn requester_stamp(
     given: &RequestedBy,
     kubernetes_namespace: &str,
@@ -152,7 +156,7 @@ pub fn requester_stamp(
     })
 }
 
-/// The stamp of a review as it stands in an object.
+/// Converts a signed review to the `stamp` field of a review in a status.
 pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
     let ReviewStatement {
         cluster_id,
@@ -177,7 +181,7 @@ pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
     }
 }
 
-/// A review with its stamp, as a node takes it.
+/// Combines a review and its stamp into the signed statement that a node expects.
 pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<ReviewStatement>, FieldError> {
     Ok(Signed {
         statement: ReviewStatement {
@@ -199,7 +203,7 @@ pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<Revi
     })
 }
 
-/// A reviewer's decision.
+/// Parses the `decision` field of a review.
 pub fn parse_decision(text: &str) -> Result<Decision, FieldError> {
     match text {
         "Approve" => Ok(Decision::Approve),
@@ -214,7 +218,7 @@ pub fn parse_decision(text: &str) -> Result<Decision, FieldError> {
     }
 }
 
-/// Every value, or one error that lists the first errors.
+/// Collects all values, or else combines the first 20 errors into one.
 fn all_or_errors<T>(results: impl Iterator<Item = Result<T, FieldError>>) -> Result<Vec<T>, FieldError> {
     const MAX_LISTED: usize = 20;
     let (mut values, mut errors) = (Vec::new(), Vec::new());

@@ -1,8 +1,8 @@
-//! Stamps as Kubernetes stores them. The webhook answers anybody, so it writes a MAC in place of the signature; nodes accept only
-//! the signature, which admission issues once the stamp is stored.
+//! The stored form of stamps. Anyone can call the webhook, so it writes a MAC in place of the signature. Nodes accept
+//! only the signature, which admission issues once Kubernetes has stored the stamp.
 //!
-//! The MAC is the [`stamp_digest`] of the signed stamp. Ed25519 is deterministic, so only the key's holder can compute it, every
-//! replica computes the same, and governance stamps can be chained before they are signed.
+//! The MAC is the [`stamp_digest`] of the signed stamp. Ed25519 is deterministic, so only the key's holder can compute
+//! it, every replica computes the same value, and governance stamps can be chained before they are signed.
 
 use std::collections::BTreeMap;
 
@@ -10,29 +10,31 @@ use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, Statement, stamp_digest};
 use confman_crds::GOVERNANCE_STAMP;
 
-/// `signed` with its MAC in place of its signature.
+/// Replaces the signature of `signed` with its MAC.
 pub fn with_mac<S: Statement>(signed: Signed<S>) -> Signed<S> {
     let signature = stamp_digest(&signed).as_bytes().to_vec();
     Signed { signature, ..signed }
 }
 
-/// The MAC of a stored stamp. Release 0.1 stored the signature itself, which has twice the length.
+/// Returns the MAC of a stored stamp, or `None` for a stamp from release 0.1, which stored the signature itself (twice
+/// as long).
 pub fn mac_of<S>(stored: &Signed<S>) -> Option<Digest> {
     stored.signature.as_slice().try_into().ok().map(Digest::from_bytes)
 }
 
-/// The digest by which nodes know a stored stamp once it is signed.
+/// Returns the digest by which the nodes identify a stored stamp once it is signed.
 pub fn signed_digest<S: Statement>(stored: &Signed<S>) -> Digest {
     mac_of(stored).unwrap_or_else(|| stamp_digest(stored))
 }
 
-/// The governance stamp among the annotations of an object.
+/// Parses the governance stamp annotation; `None` if it is missing or malformed.
 pub fn governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed<GovernanceStatement>> {
     serde_json::from_str(annotations.get(GOVERNANCE_STAMP)?).ok()
 }
 
-/// `status.governanceStamp` and `status.signedGovernanceStamp` of an object with these annotations. Clients compare the first with
-/// the digest of the annotation, so it is that digest whenever the annotation is in force.
+/// Returns `status.governanceStamp` and `status.signedGovernanceStamp`, given the digest of the stamp that the nodes
+/// have applied. Clients compare the first field with the annotation's digest, so it equals that digest whenever the
+/// annotation is the applied stamp.
 pub fn status_digests(
     annotations: &BTreeMap<String, String>,
     applied: Option<Digest>,

@@ -1,4 +1,5 @@
-//! The fields of a `ConfigNamespace` as the state machine has them. What a governance stamp binds is made here alone.
+//! Converts a `ConfigNamespace` spec to the state machine's settings. This is the only place that builds what a
+//! namespace's governance stamp binds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +21,7 @@ use confman_crds::{
 
 use super::{FieldError, terms};
 
-/// The settings of a namespace, without a schema that is kept in a `ConfigMap`.
+/// Converts `spec` to namespace settings. A schema stored in a `ConfigMap` is left out.
 pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
@@ -31,8 +32,8 @@ pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSetting
     })
 }
 
-/// Digest of what a governance stamp binds. Of a schema in a `ConfigMap` that is the digest in the spec, so that nobody who
-/// writes the `ConfigMap` can change what was stamped.
+/// Returns the digest that a governance stamp binds. A schema in a `ConfigMap` enters through the digest pinned in the
+/// spec, so writing the `ConfigMap` cannot change what was stamped.
 pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
     let settings = namespace_settings(spec)?;
     Ok(match schema_in_config_map(spec)? {
@@ -41,7 +42,7 @@ pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldErro
     })
 }
 
-/// Where the schema is, if it is kept in a `ConfigMap`, and the digest of its text.
+/// Returns the reference and pinned digest of the schema, if it is stored in a `ConfigMap`.
 pub fn schema_in_config_map(spec: &ConfigNamespaceSpec) -> Result<Option<(&SchemaConfigMapRef, Digest)>, FieldError> {
     let Some(reference) = spec.schema.as_ref().and_then(|schema| schema.config_map_ref.as_ref()) else {
         return Ok(None);
@@ -53,7 +54,8 @@ pub fn schema_in_config_map(spec: &ConfigNamespaceSpec) -> Result<Option<(&Schem
 fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
     let mut roles = spec.roles.as_ref().map(convert_roles).transpose()?.unwrap_or_default();
     if !spec.projections.is_empty() {
-        // What the operator writes into ConfigMaps it must read, and whoever governs agrees to that like to any reader.
+        // The operator must read the values that it projects. Adding it as a viewer makes that subject to approval,
+        // like any other reader.
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
     let workflow = spec.workflow.as_ref();
@@ -86,7 +88,7 @@ fn convert_freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
     Ok(Freeze { from, until, reason })
 }
 
-/// The path that a namespace declares.
+/// Parses `spec.path`.
 pub fn namespace_path(spec: &ConfigNamespaceSpec) -> Result<NamespacePath, FieldError> {
     NamespacePath::parse(&spec.path).map_err(|error| FieldError::new("spec.path", error))
 }
@@ -113,14 +115,14 @@ fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     Ok(assignments)
 }
 
-/// Role subjects, such as `user:ada`.
+/// Parses role subjects, such as `user:ada`.
 pub fn parse_subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, FieldError> {
     let parse = |(index, text): (usize, &String)| parse_subject(&format!("{field}[{index}]"), text);
     given.iter().enumerate().map(parse).collect()
 }
 
-/// One role subject. A name may have a slash of its own, as on EKS: what stands before it is no realm then, and nobody would ever be
-/// the one that is meant.
+/// Parses one role subject. A username may itself contain a slash, as on EKS. The part before it would be taken for a
+/// realm and match nobody, so an invalid realm is rejected.
 pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldError> {
     let principal = Principal::parse(text).map_err(|error| FieldError::new(field, error))?;
     let is_realm_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'-');
@@ -136,7 +138,7 @@ pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldE
     Err(FieldError::new(field, detail))
 }
 
-/// A workflow.
+/// Converts and validates the workflow at `field`.
 pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
     let WorkflowSpec {
         require_approval,
@@ -197,7 +199,8 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
     })
 }
 
-/// The binding of a schema, none yet of one in a `ConfigMap`. How an inline text is laid out means nothing.
+/// Converts the schema binding; `None` for a schema in a `ConfigMap`, which is loaded later. Inline text is
+/// canonicalized, so its formatting is irrelevant.
 fn convert_schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
     match (&given.inline, &given.reference, &given.config_map_ref) {
         (Some(text), None, None) => {
@@ -218,7 +221,6 @@ fn convert_schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
     }
 }
 
-/// How long superseded versions stay.
 pub(super) fn convert_retention(field: &str, given: &RetentionSpec) -> Result<HistoryRetention, FieldError> {
     let number = |name: &str, given: i32| {
         let negative = |_| FieldError::new(&format!("{field}.{name}"), "must not be negative");

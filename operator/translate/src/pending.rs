@@ -1,4 +1,4 @@
-//! A pending governance change as a status shows it.
+//! Converts a pending governance change, as the nodes report it, to `status.governance`.
 
 use confman_api::loosening::Loosening;
 use confman_api::projection::PendingGovernance;
@@ -7,16 +7,17 @@ use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 pub use crate::compat::pending::*;
 use crate::text::truncate;
 
-/// Most bytes of what gets looser that a status has room for.
+/// Size limit of the `loosens` text in a status.
 const MAX_LOOSENS_BYTES: usize = 1024;
 
-/// Whether a status names only a part of what gets looser.
+/// Returns whether the status may list only some of the loosened settings.
 pub fn is_truncated(pending: &Shown) -> bool {
-    // A character that does not fit as a whole is left out.
+    // Truncation stops at a character boundary, so the text can end slightly below the limit.
     pending.loosens.ends_with(Loosening::MORE) || pending.loosens.len() > MAX_LOOSENS_BYTES - char::MAX.len_utf8()
 }
 
-/// The approvals of `pending` among `reviews`, after all were relayed and some `refused`.
+/// Returns the approvals of `pending` that the nodes accepted, given that all `reviews` were relayed and `rejected`
+/// lists the failures.
 pub fn accepted_approvals<'a>(
     pending: &'a PendingGovernance,
     reviews: &'a [Review],
@@ -28,7 +29,7 @@ pub fn accepted_approvals<'a>(
     })
 }
 
-/// What waits, as a status shows it, after `reviews` were relayed and some `refused`.
+/// Builds `status.governance` for `pending`, given that all `reviews` were relayed and `rejected` lists the failures.
 pub fn to_status(pending: &PendingGovernance, reviews: &[Review], rejected: &[RefusedReview]) -> Shown {
     let stamped = |review: &Review| Some((review.reviewer.clone(), review.stamp.as_ref()?.time.clone()));
     Shown {

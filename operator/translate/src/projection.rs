@@ -1,4 +1,4 @@
-//! The projections of a `ConfigNamespace` as the nodes know them.
+//! Converts the projections of a `ConfigNamespace` to what the nodes need to know about them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::FieldError;
 use super::rollout::{longest_soak, safeguards};
 pub use crate::compat::projection::*;
 
-/// What the nodes call the format and dialect of `projection`.
+/// Maps the format and dialect of `projection` to the nodes' format.
 pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     match (projection.format, projection.dialect) {
         (Format::Keys, _) => ProjectionFormat::Keys,
@@ -25,8 +25,8 @@ pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     }
 }
 
-/// The labels that tell the nodes which formats to warn about, how long rollouts soak, and what protects a change.
-/// Labels, because released nodes and clients refuse unknown settings.
+/// Builds the labels that tell the nodes which formats to warn about, how long rollouts soak, and which safeguards
+/// apply. They are labels because released nodes and clients reject unknown settings.
 pub(crate) fn labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, String>, FieldError> {
     let projections = &spec.projections;
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();

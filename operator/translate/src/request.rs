@@ -1,4 +1,5 @@
-//! The spec of a `PublishRequest`: each operation has its fields, and no others.
+//! Converts a `PublishRequest` spec to the state machine's `RequestSpec`, checking that each operation has exactly the
+//! fields it needs.
 
 use confman_api::digest::Digest;
 use confman_api::ids::ConfigKey;
@@ -9,7 +10,7 @@ use confman_crds::{KeyChange as ChangeSpec, PublishRequestSpec};
 
 use super::{FieldError, all_or_errors, check_depth, in_field};
 
-/// The spec of a request without `requestedBy`: what the requester's stamp binds.
+/// Converts and validates `spec`. The result omits `requestedBy`, and is what the requester's stamp binds.
 pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError> {
     let single_change = ChangeSpec {
         key: spec.key.clone(),
@@ -59,10 +60,10 @@ fn convert_key_changes(given: &[ChangeSpec]) -> Result<Vec<KeyChange>, FieldErro
     Ok(changes)
 }
 
-/// Most bytes of all keys of one object. Its status repeats them, and etcd stores 1.5 MiB.
+/// Limit on the total size of all key names in one object. The status repeats them, and etcd stores at most 1.5 MiB.
 const MAX_TOTAL_KEY_BYTES: usize = 128 * 1024;
 
-/// Refuses keys and values that together do not fit into one object.
+/// Rejects keys or values that together are too large for one Kubernetes object.
 pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(), FieldError> {
     let key_bytes: usize = changes.iter().map(|change| change.key.as_str().len()).sum();
     if key_bytes > MAX_TOTAL_KEY_BYTES {
@@ -79,7 +80,7 @@ pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(),
     Ok(())
 }
 
-/// The change whose fields are at `at`.
+/// Converts one key change. `field_path` locates it in the object, for error messages.
 pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<KeyChange, FieldError> {
     let operation = match spec.operation.as_str() {
         "Put" | "" => Operation::Put,
@@ -125,7 +126,7 @@ fn rollback_version(field_path: &str, spec: &ChangeSpec, operation: Operation) -
     }
 }
 
-/// The value or the draft that a `Put` publishes; every other operation has neither.
+/// Returns the value or draft digest that a `Put` publishes. Other operations must have neither.
 fn value_or_draft(
     field_path: &str,
     spec: &ChangeSpec,
@@ -171,7 +172,7 @@ fn value_or_draft(
     }
 }
 
-/// The one value that is given.
+/// Parses whichever value field is set, and checks its size.
 fn parse_value(field_path: &str, spec: &ChangeSpec) -> Result<ConfigValue, FieldError> {
     let field = |name: &str| format!("{field_path}.{name}");
     let (name, value) = if let Some(json) = &spec.json {

@@ -1,4 +1,5 @@
-//! The rollouts and the watch of a `ConfigNamespace`, validated and with their defaults filled in.
+//! Validates the rollouts and the watch of a `ConfigNamespace`, and fills in their defaults. Used by admission and by
+//! the rollout controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,38 +12,37 @@ use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
 use super::FieldError;
 
-/// Longest name of a `ConfigMap`.
+/// Maximum length of a `ConfigMap` name.
 const MAX_NAME_BYTES: usize = 253;
 
 /// One stage of a rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stage {
-    /// Its place in the manifest, such as `spec.projections[0].rollout.stages[1]`.
+    /// Path of the stage in the manifest, such as `spec.projections[0].rollout.stages[1]`.
     pub field: String,
-    /// Its name.
     pub name: String,
-    /// The `ConfigMap` that its workloads use.
+    /// Name of the `ConfigMap` that the stage's workloads use.
     pub config_map: String,
-    /// The workloads that it restarts.
+    /// The workloads that the stage restarts.
     pub workloads: Vec<WorkloadRef>,
-    /// How long they must stay healthy before it passes.
+    /// How long the workloads must stay healthy for the stage to pass.
     pub soak: Period,
-    /// How long they may be unready.
+    /// How long the workloads may be unready.
     pub deadline: Period,
-    /// Whether `soak` is the default, which slow liveness probes lengthen.
+    /// Whether `soak` is the default, which is extended for workloads with slow liveness probes.
     pub has_default_soak: bool,
-    /// Its checks, by name.
+    /// Metric checks, by name.
     pub checks: BTreeMap<String, CheckRule>,
 }
 
-/// `spec.watch`.
+/// The validated `spec.watch`: health monitoring after a publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchSettings {
     /// The workloads that must stay healthy.
     pub workloads: Vec<WorkloadRef>,
-    /// Its checks, by name.
+    /// Metric checks, by name.
     pub checks: BTreeMap<String, CheckRule>,
-    /// How long after a publish.
+    /// How long to watch after a publish.
     pub bake: Period,
     /// How long a pod may be unready.
     pub deadline: Period,
@@ -88,13 +88,13 @@ fn convert_checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, Check
     Ok(checks)
 }
 
-/// The bake time of `projection`, which is at `index` of `spec.projections`.
+/// Returns the bake time of `projection`, which is `spec.projections[index]`.
 pub fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
     let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
     Ok(parse_period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
 }
 
-/// Validates `watch`.
+/// Validates `spec.watch` and fills in its defaults.
 pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     const FIELD: &str = "spec.watch";
     if watch.workloads.is_empty() && watch.checks.is_empty() {
@@ -118,7 +118,7 @@ pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     })
 }
 
-/// What the nodes govern of `projections` and `given`, a watch.
+/// Converts the rollouts of `projections` and the watch `given` to the safeguards that the nodes govern.
 pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
     let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
         workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
@@ -161,7 +161,7 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
     Ok(safeguards)
 }
 
-/// The stages of `projection`, which is at `index` of `spec.projections`; none without a rollout.
+/// Returns the validated stages of `projection`, which is `spec.projections[index]`. Empty without a rollout.
 pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
     let given = projection.rollout.as_ref().map_or(&[][..], |rollout| &rollout.stages);
     let mut stages = Vec::new();
@@ -191,10 +191,10 @@ pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, Field
     Ok(stages)
 }
 
-/// The total soak of the longest rollout; none without a rollout.
+/// Returns the total soak time of the longest rollout, or `None` without a rollout.
 ///
 /// # Errors
-/// A stage is invalid, or names a `ConfigMap` or workload that another one has.
+/// A stage is invalid, or uses the same name, `ConfigMap` or workload as another.
 pub(crate) fn longest_soak(projections: &[Projection]) -> Result<Option<Period>, FieldError> {
     let (mut config_maps, mut workloads, mut longest) = (BTreeMap::new(), BTreeMap::new(), None);
     for (index, projection) in projections.iter().enumerate() {
@@ -228,7 +228,7 @@ pub(crate) fn longest_soak(projections: &[Projection]) -> Result<Option<Period>,
     Ok(longest)
 }
 
-/// Says so if the namespace's default undo window would end during a rollout.
+/// Returns a warning if the namespace's default undo window would expire during a rollout.
 pub fn soak_warning(spec: &ConfigNamespaceSpec) -> Option<String> {
     let soak = longest_soak(&spec.projections).ok()??;
     let window = Period::parse(spec.workflow.as_ref()?.default_undo_window.as_deref()?).ok()?;

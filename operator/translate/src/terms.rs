@@ -1,4 +1,5 @@
-//! `undoWindow`, `autoUndo` and `publishAt`: what reviewers approve besides the values.
+//! Parses, checks and describes the terms of a request (`undoWindow`, `autoUndo` and `publishAt`), which reviewers
+//! approve together with its values.
 
 use std::fmt::Display;
 
@@ -13,20 +14,21 @@ use confman_crds::{
 use super::{FieldError, in_field};
 pub use crate::compat::terms::*;
 
-/// Reason of conditions and Events: a published request was undone.
+/// Condition and Event reason for a published request that was undone.
 pub const UNDONE: &str = "Undone";
-/// Reason of conditions and refusals, and a condition of a `ConfigNamespace`: a freeze is in force.
+/// Reason in conditions and rejections while a freeze applies. Also a condition type of `ConfigNamespace`.
 pub const FROZEN: &str = "Frozen";
 
 const UNDO_WINDOW_FIELD: &str = "spec.undoWindow";
 const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 
-/// The terms that a request asks for.
+/// Parses the terms in a request's spec.
 pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
     parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
 }
 
-/// The terms that reviewers approve: those of the spec, with the undo window that the status reports.
+/// Returns the terms that reviewers approve: those in the spec, with the undo window from the status if the spec has
+/// none.
 pub fn effective(request: &PublishRequest) -> Result<Terms, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
@@ -45,7 +47,7 @@ pub(crate) fn from_edit(edit: &ConfigSetEdit) -> Result<Terms, FieldError> {
     parse(edit.undo_window.as_deref(), edit.auto_undo, edit.publish_at.as_deref())
 }
 
-/// The terms of a request as the nodes report them.
+/// Returns the terms of a request as the nodes report them.
 pub fn from_view(view: &PublishRequestView) -> Terms {
     Terms {
         undo_window: view.undo_window,
@@ -71,7 +73,7 @@ fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, Field
     in_field(field, text.map(Period::parse).transpose())
 }
 
-/// An undo window within the limit for all namespaces.
+/// Parses an undo window and checks it against the global limit.
 pub(crate) fn parse_undo_window(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
     let limit = Workflow::MAX_UNDO_WINDOW;
     match parse_period(field, text)? {
@@ -84,7 +86,7 @@ pub(crate) fn parse_time(field: &str, text: Option<&str>) -> Result<Option<Times
     in_field(field, text.map(Timestamp::parse).transpose())
 }
 
-/// Refuses a `publishAt` that has passed.
+/// Rejects a `publishAt` that has passed.
 pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
     match terms.publish_at {
         Some(field_path) if field_path <= now => Err(FieldError::new(
@@ -95,7 +97,7 @@ pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
     }
 }
 
-/// Refuses terms that `namespace` itself forbids. Only the nodes know the rules of its ancestors.
+/// Rejects terms that `namespace` itself forbids. Only the nodes know the rules of its ancestors.
 pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), FieldError> {
     let workflow = namespace.spec.workflow.as_ref();
     if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
@@ -115,7 +117,7 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
     }
 }
 
-/// Refuses an undo that the status rules out. Only the nodes know whether a key has changed since.
+/// Rejects an undo that the status rules out. Only the nodes know whether a key has changed since.
 pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
     const REVERT_HINT: &str = "request the old values with `kubectl confman revert`";
     let state = status.state.as_deref().unwrap_or("not accepted yet");
@@ -132,13 +134,13 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
     })
 }
 
-/// Who undid a request, when and why.
+/// Describes who undid a request, when and why.
 pub fn describe_undo(by: &impl Display, field_path: &impl Display, comment: Option<&str>) -> String {
     let why = comment.map(|comment| format!(": {comment}"));
     format!("undone by {by} at {field_path}{}", why.unwrap_or_default())
 }
 
-/// The terms in words, such as `undo window 1h`; none without any.
+/// Describes the terms, such as `undo window 1h`; `None` if none is set.
 pub fn describe(terms: Terms) -> Option<String> {
     let window = terms.undo_window.filter(|window| *window != Period::ZERO);
     let parts = [

@@ -1,10 +1,10 @@
-//! Text that others wrote, as people may read it before they agree to it.
+//! Escapes and truncates untrusted text that reviewers will read.
 
 pub use crate::compat::text::*;
 use confman_api::text::is_invisible;
 
-/// `line` with every character escaped that a terminal obeys or that nobody sees: nothing in it can hide, or turn around, a part of
-/// what somebody is about to approve (<https://trojansource.codes>). Only tabs stay.
+/// Escapes control and invisible characters, except tabs, so that nothing can hide or reorder part of what a reviewer
+/// approves (<https://trojansource.codes>).
 pub fn escape_unprintable(line: &str) -> String {
     let mut escaped = String::with_capacity(line.len());
     for character in line.chars() {
@@ -17,7 +17,7 @@ pub fn escape_unprintable(line: &str) -> String {
     escaped
 }
 
-/// The first `limit` bytes of `text`, at a character.
+/// Truncates `text` to at most `limit` bytes, at a character boundary.
 pub fn truncate(text: &str, limit: usize) -> String {
     text[..text.floor_char_boundary(limit)].to_owned()
 }

@@ -1,4 +1,4 @@
-//! Webhooks of a `ConfigNamespace` as the nodes have them.
+//! Converts the webhooks of a `ConfigNamespace` to the nodes' webhook targets.
 
 use confman_api::digest::Digest;
 use confman_api::webhook::{
@@ -9,7 +9,6 @@ use confman_crds::{ConfigNamespaceSpec, Webhook, WebhookEvent as EventSpec, Webh
 
 use super::FieldError;
 
-/// The targets of a namespace.
 pub(super) fn convert_webhooks(spec: &ConfigNamespaceSpec) -> Result<Vec<WebhookTarget>, FieldError> {
     let numbered = spec.webhooks.iter().enumerate();
     let targets: Vec<_> = numbered
@@ -47,7 +46,8 @@ fn convert_webhook(field: &str, path: &str, webhook: &Webhook) -> Result<Webhook
     })
 }
 
-/// Nodes connect to public addresses, and to networks that the cluster opens. What a name stands for is known when it is connected to.
+/// Parses a URL, rejecting `localhost` and non-public IP literals. Host names are checked when a node connects: it
+/// allows public addresses and the networks in the cluster's allowlist.
 fn parse_public_url(text: &str) -> Result<WebhookUrl, String> {
     let url = WebhookUrl::parse(text).map_err(|error| error.to_string())?;
     match url.host() {
@@ -77,10 +77,10 @@ fn convert_event(event: EventSpec) -> WebhookEvent {
     }
 }
 
-/// Name of the file in which the nodes find the secret of the webhook `name` of the namespace at `path`.
+/// Returns the name of the file from which the nodes read the secret of webhook `name` in the namespace at `path`.
 ///
 /// # Errors
-/// Never: it is made of hex digits.
+/// Never fails in practice, because the name consists of hex digits.
 pub fn secret_file(path: &str, name: &str) -> Result<SecretSource, confman_api::webhook::WebhookError> {
     let digest = Digest::of(format!("{path}\n{name}").as_bytes());
     SecretSource::parse(&digest.hex()[..32])

@@ -1,4 +1,4 @@
-//! What a cluster exports after any history convinces the second verifier; what was altered, or breaks a rule, does not.
+//! The verifier must accept the export of any history, and reject every export that is altered or breaks a rule.
 
 mod undo;
 mod workflows;
@@ -16,7 +16,7 @@ use confman_testing::world::World;
 use confman_testing::{acts, history};
 use proptest::prelude::*;
 
-/// The export of `world` with the events that `is_shown`.
+/// Exports the audit log of `world`; events for which `is_shown` is false become hidden stubs.
 fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> {
     let (events, head) = (world.state.audit(), world.audit_head());
     let hidden = events.iter().filter(|event| !is_shown(event)).count() as u64;
@@ -53,7 +53,7 @@ fn verify_lines(lines: &[String], anchor: Option<&Anchor>) -> Report {
     verify(text.as_bytes(), anchor).expect("memory can be read")
 }
 
-/// Reviewed, superseded, rejected, withdrawn and unreviewed changes in two namespaces.
+/// A history with reviewed, superseded, rejected, withdrawn and unreviewed changes in two namespaces.
 fn sample_world() -> World {
     let mut world = World::with_payments(workflow(2));
     let roles: &[(Role, &[&str])] = &[(Role::Editor, &["ada"]), (Role::Publisher, &["bob", "carol"])];
@@ -176,7 +176,8 @@ fn documented_example_verifies_with_documented_hashes() {
     assert_eq!(fourth["hidden"]["previousHash"], third["hash"]);
 }
 
-/// The export with some events taken out or altered, all chained and numbered anew: only the rules can tell.
+/// Edits or drops events (`change` returns `false` to drop), then renumbers and rechains them, so that only the rules
+/// can detect the forgery.
 fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bool) -> Vec<String> {
     let mut kept = Vec::new();
     let (mut index, mut seq) = (0, 0);
@@ -198,12 +199,13 @@ fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> boo
     rechained(&kept)
 }
 
-/// True if the event is `action` of request `id`.
+/// Whether `event` is `action` of the request `id`.
 fn is_event(event: &serde_json::Value, action: &str, id: &str) -> bool {
     event["action"] == action && event["workflow"]["requestId"] == id
 }
 
-/// What someone who rewrites the whole export does to it, and what the verifier says.
+/// A forgery's description, the expected objection, and the edit that an attacker who can rewrite the whole export
+/// makes.
 type Forgery = (&'static str, &'static str, fn(&mut serde_json::Value) -> bool);
 
 const FORGERIES: &[Forgery] = &[
@@ -350,7 +352,7 @@ fn unreviewed_writes_are_counted_separately() {
 }
 
 proptest! {
-    // A failing history is printed; a test writes no files. PROPTEST_CASES asks for more of them.
+    // Failing histories are printed, not persisted: tests write no files. `PROPTEST_CASES` sets the number of cases.
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(cases()) })]
 
     #[test]

@@ -1,4 +1,5 @@
-//! Undos and schedules convince the verifier; a chain that was made anew around a forged one does not.
+//! The verifier must accept valid undos and scheduled publications, and reject forged ones even if the chain was
+//! rebuilt.
 
 use confman_core::ids::Period;
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
@@ -8,7 +9,7 @@ use confman_testing::world::World;
 
 use crate::{assert_valid, export, verify_lines};
 
-/// `r2` changes two keys at 100 s, and ada undoes it at 110 s: the last two events.
+/// An export in which `r2` changes two keys at 100 s and ada undoes it at 110 s, in the last two events.
 fn export_with_undo() -> Vec<String> {
     let mut world = World::with_request(workflow(1));
     world.approve("bob", "r1").expect("an approval");

@@ -1,4 +1,5 @@
-//! As many workflows as are asked for, by people, machines and forgers: each history is judged by its export alone.
+//! Runs a configurable number of random workflows by people, machines and forgers, and verifies each history from its
+//! export alone.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -10,10 +11,10 @@ use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 use crate::{export, verify_lines};
 
-/// Requests that are followed to their end unless `CONFMAN_WORKFLOWS` says how many.
+/// Number of requests to run, unless `CONFMAN_WORKFLOWS` overrides it.
 const DEFAULT_WORKFLOWS: u64 = 3000;
 
-/// The history of this number, which is the same wherever it is played.
+/// Generates the history for the seed `number`, reproducibly.
 fn seeded_history(number: u64) -> History {
     let mut seed = [0; 32];
     seed[..8].copy_from_slice(&number.to_le_bytes());
@@ -22,10 +23,10 @@ fn seeded_history(number: u64) -> History {
     any_history().new_tree(&mut runner).expect("a history").current()
 }
 
-/// A thing that people do, by its name, and whether an event is of it.
+/// The name of a scenario, and a predicate that recognises its events.
 type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
-/// What must have been done now and then: a run that did not try it proves nothing of it.
+/// Scenarios that must each occur regularly; otherwise the run proves nothing about them.
 const SCENARIOS: [Scenario; 7] = [
     ("second keys of change sets", |event| {
         event
@@ -39,7 +40,7 @@ const SCENARIOS: [Scenario; 7] = [
     ("deletions without review", |event| {
         event.action == AuditAction::ConfigUnreviewed && is_deletion(event)
     }),
-    // The last approval comes first in its entry.
+    // In an automatic publication the last approval comes first in the log entry, so `seq` is not 0.
     ("publications by hand", |event| {
         event.action == AuditAction::ConfigPublished && event.seq == 0
     }),
@@ -50,13 +51,13 @@ const SCENARIOS: [Scenario; 7] = [
     }),
 ];
 
-/// A version without a value.
+/// Whether the event creates a version without a value.
 fn is_deletion(event: &AuditEvent) -> bool {
     let change = event.change.as_ref();
     change.is_some_and(|change| change.new_version.is_some() && change.new_digest.is_none())
 }
 
-/// What came of some histories.
+/// Counters that the worker threads share.
 #[derive(Default)]
 struct Counters {
     histories: AtomicU64,
@@ -66,7 +67,7 @@ struct Counters {
 }
 
 impl Counters {
-    /// Plays histories that nobody else plays until there are `wanted` workflows.
+    /// Runs and verifies new histories until all threads together have run `target` workflows.
     fn run_until(&self, target: u64) {
         while self.workflows.load(Ordering::Relaxed) < target {
             let number = self.histories.fetch_add(1, Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! `reader`: what a service does with Confman, as the story's pod runs it. Plain HTTP, one API key from the environment.
+//! `reader`: the sample client service that the demo's pods run. Reads over plain HTTP with an API key from the
+//! environment.
 
 mod serve;
 
@@ -11,25 +12,26 @@ use confman_e2e::harness::http::Connection;
 /// Reads one URL, `http://host:port/path`; the API key is in `CONFMAN_API_KEY`.
 #[derive(Debug, Parser)]
 enum Arguments {
-    /// Reads once as JSON and prints the answer.
+    /// Reads once as JSON and prints the response.
     Get {
-        /// What to read.
+        /// The URL to read.
         url: String,
     },
-    /// Reads the raw value again and again, each time over a new connection; prints the count every second.
+    /// Reads the raw value in a loop, each time over a new connection; prints the counts every second.
     Loop {
-        /// What to read.
+        /// The URL to read.
         url: String,
     },
-    /// Stands for a service that is configured by `envFrom`: prints `WORKERS` and runs, or exits if there are too many.
+    /// Simulates a service configured by `envFrom`: prints `WORKERS` and keeps running, or exits if it exceeds the
+    /// limit.
     Work {
-        /// The most workers that it starts with.
+        /// Maximum accepted value of `WORKERS`.
         #[arg(long, default_value_t = 100)]
         most: u32,
     },
     /// Serves probes and metrics on port 8080, and fails in the way that the variable `MODE` selects.
     Serve {
-        /// The label `workload` of its metrics.
+        /// Value of the `workload` label on the metrics.
         workload: String,
         /// Poll this URL for the mode instead of reading the variable.
         #[arg(long)]
@@ -37,11 +39,9 @@ enum Arguments {
     },
 }
 
-/// Pause between two reads.
 const READ_INTERVAL: Duration = Duration::from_millis(50);
-/// A read that takes longer has failed; the next one may meet another node.
+/// A slower read counts as failed; the next one may reach another node.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
-/// Between two lines of the count.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 #[tokio::main(flavor = "current_thread")]
@@ -85,7 +85,7 @@ async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> 
     Ok(body)
 }
 
-/// Address and path of a URL.
+/// Splits a URL into `host:port` and path.
 fn split_url(url: &str) -> anyhow::Result<(&str, &str)> {
     let rest = url.strip_prefix("http://").context("the URL must begin with http://")?;
     let slash = rest.find('/').context("the URL must have a path")?;
@@ -110,7 +110,7 @@ async fn read_loop(url: &str, api_key: &str) -> anyhow::Result<()> {
         }
         if last_report.elapsed() >= REPORT_INTERVAL {
             last_report = Instant::now();
-            // A gap that has not ended yet counts too.
+            // An ongoing gap counts too.
             let gap = longest_gap.max(last_success.map_or(Duration::ZERO, |before| before.elapsed()));
             print(&format!(
                 "reads={reads} failures={failures} longest-gap-ms={} value={value}",
@@ -121,7 +121,7 @@ async fn read_loop(url: &str, api_key: &str) -> anyhow::Result<()> {
     }
 }
 
-#[expect(clippy::print_stdout, reason = "its output is what the pod's log is read for")]
+#[expect(clippy::print_stdout, reason = "tests read this output from the pod's log")]
 fn print(line: &str) {
     println!("{line}");
 }

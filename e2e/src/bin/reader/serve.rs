@@ -29,7 +29,7 @@ use super::{READ_TIMEOUT, print, read};
 const TICK: Duration = Duration::from_millis(500);
 const UNREADY_DURATION: Duration = Duration::from_secs(6);
 const FLAP_CYCLE: Duration = Duration::from_secs(14);
-/// In an `emptyDir`, which outlives the container.
+/// Lives in an `emptyDir`, so it survives container restarts.
 const BROKEN_MARKER: &str = "/scratch/broken";
 
 /// Where the mode comes from.
@@ -76,7 +76,7 @@ impl AppState {
     }
 }
 
-/// Runs until the mode makes it fail.
+/// Serves until the current mode makes the application fail.
 pub(crate) async fn run(workload: String, source: Source) -> anyhow::Result<()> {
     let app = AppState(Arc::new(Mutex::new(Application {
         mode: String::new(),

@@ -1,28 +1,29 @@
-//! Is there an order of the operations of one key that explains every answer and respects their times? The search of Wing
-//! and Gong, with Lowe's memory of what was tried: each state is tried once for each set of operations that are done.
+//! Linearizability checker for one key: searches for an order of the operations that explains every response and
+//! respects real time. Uses the Wing and Gong algorithm with Lowe's memoization: each state is tried once per set of
+//! linearized operations.
 
 use std::collections::HashSet;
 
 use super::super::history::{Action, Operation, Outcome};
 
-/// Most steps of a search.
 const MAX_SEARCH_STEPS: usize = 2_000_000;
 
-/// What a key is: the number of its last version, and the operation that wrote what is live, if something is.
+/// The model of a key: its latest version number, and its live value if it has one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct State<'h> {
     version: u64,
     live: Option<&'h str>,
 }
 
-/// Whether such an order exists; none where the search takes too long. Stale reads and refused operations say nothing.
+/// Returns whether a valid order exists, or `None` if the search hits its step limit. Ignores stale reads and rejected
+/// operations.
 pub(super) fn is_linearizable(operations: &[&Operation]) -> Option<bool> {
     let mut operations: Vec<_> = operations
         .iter()
         .copied()
         .filter(|operation| constrains_order(operation))
         .collect();
-    // Those that may never have happened are tried last: after power cuts there are many, and each doubles what there is to try.
+    // Try operations with an unknown outcome last: power cuts leave many, and each one doubles the search space.
     operations.sort_by_key(|operation| operation.is_unknown());
     let required: usize = operations.iter().filter(|operation| !operation.is_unknown()).count();
     let mut linearized = OperationSet::new(operations.len());
@@ -67,8 +68,8 @@ fn constrains_order(operation: &Operation) -> bool {
     }
 }
 
-/// The first operation, from number `from` on, that may come next: it was sent before every other one that is not done
-/// was answered, and its answer is right in this state.
+/// Finds the first operation, from index `from` on, that can be linearized next: it was invoked before every other
+/// remaining one completed, and its response is valid in `state`.
 fn next_candidate<'h>(
     operations: &[&'h Operation],
     linearized: &OperationSet,
@@ -92,7 +93,8 @@ fn next_candidate<'h>(
     })
 }
 
-/// The state after `operation`; none if its answer is wrong in `state`, or if it changes nothing and nobody knows.
+/// Returns the state after `operation`, or `None` if its response is invalid in `state` or it is a no-op with an
+/// unknown outcome.
 fn apply<'h>(operation: &'h Operation, state: State<'h>) -> Option<State<'h>> {
     let is_live =
         |expected: &Option<u64>| expected.is_none_or(|expected| state.live.is_some() && expected == state.version);
@@ -121,7 +123,7 @@ fn apply<'h>(operation: &'h Operation, state: State<'h>) -> Option<State<'h>> {
     })
 }
 
-/// A set of numbers of operations.
+/// A bit set of operation indices.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct OperationSet(Vec<u64>);
 

@@ -1,11 +1,11 @@
-//! Reads: linearizable ones are never old, no read is older than the index that it names.
+//! Read checks: linearizable reads are never stale, and no read is older than the log index that it reports.
 
 use std::collections::BTreeMap;
 
 use super::super::history::{Action, LiveVersion, Operation, Outcome};
 use super::{StoredVersion, Violation, ViolationKind};
 
-/// Everything about the reads of one key that may not be.
+/// Returns all violations among the reads of one key.
 pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec<Violation> {
     let mut violations = Vec::new();
     for operation in operations {
@@ -21,7 +21,7 @@ pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec
     violations
 }
 
-/// What was seen is what the key had at the index that the answer names, or later.
+/// Checks that a read returned the key's value as of the reported index or later.
 fn check_content(
     operation: &Operation,
     live: Option<&LiveVersion>,
@@ -37,7 +37,7 @@ fn check_content(
             return;
         }
     }
-    // What is seen may be newer than the index, but not older.
+    // The result may be newer than the index, but not older.
     let (before, after): (Vec<_>, Vec<_>) = changes.iter().partition(|change| change.index <= index);
     let is_returned = |change: &StoredVersion| match live {
         Some(live) => change.version == live.version,
@@ -50,7 +50,7 @@ fn check_content(
     }
 }
 
-/// Nothing is seen before somebody asks for it.
+/// Checks that no value is read before its write is sent.
 fn check_not_from_future(
     operation: &Operation,
     live: Option<&LiveVersion>,
@@ -67,7 +67,7 @@ fn check_not_from_future(
     }
 }
 
-/// A linearizable read is not older than what was acknowledged, or seen by another one, before it was sent.
+/// Checks that a linearizable read is not older than any write or linearizable read that completed before it was sent.
 fn check_not_stale(
     operation: &Operation,
     live: Option<&LiveVersion>,
@@ -75,7 +75,7 @@ fn check_not_stale(
     changes: &[StoredVersion],
     violations: &mut Vec<Violation>,
 ) {
-    // A key that is not there is as new as its newest deletion that may have been done by then.
+    // For an absent key, assume the newest deletion that could have happened by then.
     let read_version = live.map_or_else(
         || {
             let came_later = |change: &StoredVersion| {
@@ -103,7 +103,7 @@ fn check_not_stale(
     }
 }
 
-/// The index of a node's stale answers does not run back while the node runs.
+/// Checks that the index in a node's stale reads never decreases within one incarnation of the node.
 pub(super) fn check_index_monotonic(operations: &[Operation]) -> Vec<Violation> {
     let mut reads: BTreeMap<(usize, u32), Vec<(&Operation, u64)>> = BTreeMap::new();
     for operation in operations {

@@ -1,4 +1,4 @@
-//! Histories written by hand: every bad one is caught by its name, every good one is let through.
+//! Oracle tests on fixed histories: each invalid one must report the expected violations, and each valid one none.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use super::{FinalState, StoredVersion, ViolationKind, check_history};
 
 const KEY: &str = "key";
 
-/// One call, from and to in milliseconds.
+/// Builds an operation; `times` holds its start and end in milliseconds.
 fn operation(times: (u64, u64), action: Action, outcome: Outcome) -> Operation {
     Operation {
         client: 0,
@@ -51,7 +51,7 @@ fn unknown() -> Outcome {
     Outcome::Unknown("no answer".to_owned())
 }
 
-/// What the cluster has in the end: a value for each version, none for a deletion.
+/// Builds the final state from one value per version; `None` is a deletion.
 fn build_state(values: &[Option<&str>]) -> FinalState {
     let changes = (1..).zip(values).map(|(version, value)| StoredVersion {
         version,
@@ -61,7 +61,7 @@ fn build_state(values: &[Option<&str>]) -> FinalState {
     FinalState::from([(KEY.to_owned(), changes.collect())])
 }
 
-/// The names of the promises that are broken, each once.
+/// Returns the violated guarantees, sorted and deduplicated.
 fn violations(operations: &[Operation], final_state: &FinalState) -> Vec<ViolationKind> {
     let result = check_history(operations, final_state);
     assert_eq!(result.undecided, 0);
@@ -93,7 +93,7 @@ fn unknown_writes_may_apply_late_or_never() {
         put((1, 5), "never", unknown()),
         read((6, 7), None, 5),
         put((8, 9), "b", written(1)),
-        // The first one arrives long after its client gave up.
+        // The first write is applied long after its client gave up.
         read((10, 11), Some((2, "a")), 20),
         operation((12, 13), Action::Delete(None), unknown()),
         read((14, 15), None, 31),
@@ -129,7 +129,7 @@ fn lost_write_is_detected() {
     assert_eq!(violations(&operations, &build_state(&[])), [ViolationKind::LostWrite]);
     let overwritten = [put((0, 1), "a", written(1)), put((2, 3), "b", unknown())];
     let evidence = check_history(&overwritten, &build_state(&[Some("b")]));
-    // The place in the log is that of another write: one of the two was told a version that is not its own.
+    // Another write holds that log position, so one of the two was acknowledged with the wrong version.
     assert!(!evidence.violations.is_empty());
 }
 
@@ -176,7 +176,7 @@ fn stale_read_must_not_predate_reported_index() {
         violations(&with(read_stale((4, 5), Some((1, "a")), 19)), &final_state),
         []
     );
-    // Newer than it says is no harm.
+    // A result newer than the reported index is allowed.
     assert_eq!(
         violations(&with(read_stale((4, 5), Some((2, "b")), 19)), &final_state),
         []

@@ -1,11 +1,11 @@
-//! Writes: none is lost, none is repeated, none comes from nowhere, none overtakes another.
+//! Write checks: no write is lost, duplicated or reordered, and every stored version comes from a client.
 
 use std::collections::BTreeMap;
 
 use super::super::history::{Action, Operation, Outcome};
 use super::{StoredVersion, Violation, ViolationKind};
 
-/// Everything about the writes of one key that may not be.
+/// Returns all violations among the writes of one key.
 pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec<Violation> {
     let mut violations = Vec::new();
     check_versions(operations, changes, &mut violations);
@@ -15,7 +15,7 @@ pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec
     violations
 }
 
-/// Versions are 1, 2, 3 … and their places in the log grow.
+/// Checks that versions are 1, 2, 3 … with increasing log indices.
 fn check_versions(operations: &[&Operation], changes: &[StoredVersion], violations: &mut Vec<Violation>) {
     let key = operations.first().map_or("", |operation| &operation.key);
     let mut last_index = 0;
@@ -29,7 +29,7 @@ fn check_versions(operations: &[&Operation], changes: &[StoredVersion], violatio
     }
 }
 
-/// What was acknowledged is there, as the version that the client was told.
+/// Checks that each acknowledged write is stored under the version that the client received.
 fn check_acknowledged(operations: &[&Operation], changes: &[StoredVersion], violations: &mut Vec<Violation>) {
     let mut acknowledged: BTreeMap<u64, &Operation> = BTreeMap::new();
     for operation in operations {
@@ -54,7 +54,7 @@ fn check_acknowledged(operations: &[&Operation], changes: &[StoredVersion], viol
     }
 }
 
-/// What is there was asked for by somebody who was not refused, and once.
+/// Checks that each stored version comes from exactly one write that was not rejected.
 fn check_origins(operations: &[&Operation], changes: &[StoredVersion], violations: &mut Vec<Violation>) {
     let may_have_happened =
         |operation: &Operation| matches!(operation.outcome, Outcome::Written { .. } | Outcome::Unknown(_));
@@ -93,7 +93,7 @@ fn check_origins(operations: &[&Operation], changes: &[StoredVersion], violation
     }
 }
 
-/// A write that was acknowledged before another was sent has the lower version.
+/// Checks that a write acknowledged before another was sent has the lower version.
 fn check_order(operations: &[&Operation], violations: &mut Vec<Violation>) {
     let version_of = |operation: &Operation| match operation.outcome {
         Outcome::Written { version, .. } => Some(version),

@@ -1,4 +1,4 @@
-//! What the nodes of one cluster share: its id, its authority, its token and its API keys.
+//! The setup that the nodes of one test cluster share: cluster ID, CA, bootstrap token and API keys.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,12 +15,12 @@ use sha2::{Digest as _, Sha256};
 
 use crate::harness::certificates::Authority;
 
-/// Folder with the issuer of service accounts, where a test makes one.
+/// Subdirectory for the service account issuer's files, if a test creates them.
 pub(super) const SERVICE_ACCOUNTS_DIR: &str = "service-accounts";
-/// Keys of watchers: a node bounds how much one principal watches.
+/// Number of API keys for watch clients; a node limits the watches of each principal.
 const WATCH_KEYS: usize = 16;
 
-/// Where a node listens, `host:port` each.
+/// A node's listen addresses, each as `host:port`.
 #[derive(Clone, Debug)]
 pub(crate) struct Addresses {
     pub(crate) http: String,
@@ -29,20 +29,20 @@ pub(crate) struct Addresses {
     pub(crate) metrics: String,
 }
 
-/// What the nodes of one cluster share, as files in one folder.
+/// The shared identity and credentials of one cluster, with their files in one directory.
 pub(crate) struct ClusterFixture {
     dir: PathBuf,
     cluster_id: String,
     token: String,
     authority: Authority,
-    /// An API key that holds the admin role on `/`.
+    /// An API key with the admin role on `/`.
     pub(crate) api_key: String,
-    /// More such keys, for those who watch.
+    /// More admin keys, for watch clients.
     pub(crate) watch_keys: Vec<String>,
 }
 
 impl ClusterFixture {
-    /// A new cluster whose files go to `folder`.
+    /// Generates a new cluster's ID and credentials, and writes their files to `dir`.
     pub(crate) fn create(dir: &Path) -> anyhow::Result<Self> {
         let cluster_id = uuid::Uuid::new_v4().to_string();
         let token = uuid::Uuid::new_v4().to_string();
@@ -60,8 +60,8 @@ impl ClusterFixture {
         })
     }
 
-    /// The command that runs `program` as a node at `address` with its data in `data`; its certificate, which names
-    /// `host`, is made in `tls` unless it is there.
+    /// Builds the command that runs `binary` as a node at `address` with its data in `data`. Issues a certificate for
+    /// `host` into `tls` unless that directory exists.
     pub(crate) fn node_command(
         &self,
         binary: &Path,
@@ -89,12 +89,12 @@ impl ClusterFixture {
                 "CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR",
                 self.dir.join(SERVICE_ACCOUNTS_DIR),
             )
-            // As the images have it: e2e/kube/local/image.go says why.
+            // Same setting as in the images; e2e/kube/local/image.go explains it.
             .env("MIMALLOC_PURGE_DELAY", "1000");
         Ok(command)
     }
 
-    /// A courier for the nodes at `addresses` that waits `timeout` for an answer.
+    /// Builds an operator client for the nodes at `addresses`, with `timeout` per request.
     pub(crate) fn operator_client(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
         let leaf = self.authority.leaf("courier", "localhost")?;
         let options = OperatorClientOptions {
@@ -110,7 +110,8 @@ impl ClusterFixture {
         OperatorClient::new(&options).context("build the courier's client")
     }
 
-    /// Direct writes are allowed on `/` and the API keys are its admins, so that the load needs no approvals.
+    /// Builds the bootstrap request. It allows direct writes on `/` and makes the API keys admins, so that the load
+    /// needs no approvals.
     pub(crate) fn bootstrap_request(
         &self,
         addresses: &[Addresses],
@@ -147,7 +148,7 @@ fn watch_key_name(number: usize) -> String {
     format!("watch-{number}")
 }
 
-/// Makes a key and lets the nodes know it by its digest.
+/// Generates an API key and writes its digest to `dir`, where the nodes read it.
 fn create_api_key(dir: &Path, name: &str) -> anyhow::Result<String> {
     let random = || uuid::Uuid::new_v4().simple();
     let key = format!("confman_bench_{}{}", random(), random());

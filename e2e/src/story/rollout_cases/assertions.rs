@@ -10,7 +10,7 @@ use super::manifests::KEY;
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::{condition, text_at};
 
-/// The reasons of `Delivered` that end the wait for another one.
+/// Final reasons of the `Delivered` condition; after one of them, waiting for another reason is pointless.
 const FINAL_REASONS: [&str; 5] = ["Delivered", "Untested", "Undone", "Replaced", "CrashLooping"];
 
 /// The fields that any write to a stage's Deployment or `ConfigMap` would change.
@@ -26,7 +26,8 @@ impl Case<'_> {
         self.await_message(change, reason, &[])
     }
 
-    /// The same, until the message also contains all of `expected`. A slow pod start can block a rollout before the expected cause does.
+    /// Like `await_reason`, but also waits until the message contains all of `expected`: a slow pod start can block a
+    /// rollout before the expected cause does.
     fn await_message(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<String> {
         let message = self.wait(&format!("{reason} {expected:?}"), || {
             let request = self.watcher.get("publishrequest", &change.request);
@@ -80,7 +81,8 @@ impl Case<'_> {
         ))
     }
 
-    /// Waits until all three kinds show `reason`, with all of `expected` in the message. Only the request stays `Ready`.
+    /// Waits until the request, `ConfigSet` and `ConfigNamespace` all show `reason`, with all of `expected` in the
+    /// message. Only the request stays `Ready`.
     pub(super) fn await_stalled(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<()> {
         self.await_message(change, reason, expected)?;
         for kind in ["configset", "confignamespace"] {
@@ -113,7 +115,7 @@ impl Case<'_> {
         Ok(())
     }
 
-    /// Waits until both stages run `mode`, and all three kinds are healthy.
+    /// Waits until both stages run `mode`, and the request, `ConfigSet` and `ConfigNamespace` are healthy.
     pub(super) fn await_delivered(&self, change: &Change, mode: &str) -> anyhow::Result<()> {
         self.await_reason(change, "Delivered")?;
         for (kind, name) in self.objects(change) {
@@ -143,7 +145,7 @@ impl Case<'_> {
         .map(drop)
     }
 
-    /// Waits until a workload has exactly its replicas, all ready, and each says that it runs `mode`.
+    /// Waits until a workload has exactly its desired replicas, all ready and reporting `mode`.
     pub(super) fn await_pods(&self, workload: &str, mode: &str) -> anyhow::Result<()> {
         self.wait(&format!("the pods of {workload} to run {mode:?}"), || {
             let owners = ["deployment", "statefulset"].map(|kind| self.watcher.get(kind, workload));
@@ -156,7 +158,7 @@ impl Case<'_> {
             for pod in &pods {
                 let found = self.http_get(pod, "/mode").unwrap_or_else(|error| error.to_string());
                 if found != mode {
-                    // Each call starts a process.
+                    // Back off: each request starts a `kubectl` process.
                     std::thread::sleep(Duration::from_secs(2));
                     return Ok(PollResult::NotYet(found));
                 }

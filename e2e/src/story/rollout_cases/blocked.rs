@@ -1,4 +1,4 @@
-//! Good values that no pod gets to run. None of them may be undone.
+//! Cases in which a good value cannot reach a running pod. The rollout must block, and never undo the value.
 
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ fn expect_block(
     ))
 }
 
-/// The quota leaves no room for the surge pod. A priority class limits it to the canary.
+/// The quota is too small for the surge pod. A priority class limits the quota to the canary.
 pub(super) fn full_quota(case: &Case<'_>) -> anyhow::Result<String> {
     let metadata = json!({"name": case.name});
     let scope = json!({"scopeName": "PriorityClass", "operator": "In", "values": [case.name]});

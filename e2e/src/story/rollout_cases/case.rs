@@ -1,4 +1,4 @@
-//! What a case does: deploy its application, publish values, and wait.
+//! The actions of a rollout case: deploying its application, publishing values, and waiting for conditions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,9 +26,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One running case.
 pub(super) struct Case<'a> {
-    /// Also the name of its `ConfigNamespace`, `ConfigSet`, main workload and main `ConfigMap`.
+    /// The case's name, which its `ConfigNamespace`, `ConfigSet`, main workload and main `ConfigMap` share.
     pub(super) name: &'static str,
-    /// Name of its canary workload and `ConfigMap`.
+    /// Name of the canary workload and its `ConfigMap`.
     pub(super) canary: String,
     pub(super) demo: &'a DemoContext<'a>,
     pub(super) watcher: &'a Watcher,
@@ -43,7 +43,7 @@ pub(super) struct Change {
 }
 
 impl Change {
-    /// The time since the approval, for a report.
+    /// The time since the approval, formatted for a report.
     pub(super) fn time_since_approval(&self) -> String {
         format_duration(Timestamp::now().duration_since(self.approved).unsigned_abs())
     }
@@ -100,7 +100,7 @@ impl<'a> Case<'a> {
         apply(self.demo, None, objects)
     }
 
-    /// Polls `look` until it finds something. It should read the watcher, or be cheap in another way.
+    /// Polls `check` until it returns `Found`. `check` should read from the watcher, or otherwise be cheap.
     pub(super) fn wait<T>(
         &self,
         what: &str,
@@ -121,7 +121,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Waits until `holds` is true of an object, and returns that object.
+    /// Waits until `predicate` is true of an object, and returns that object.
     pub(super) fn wait_until(
         &self,
         what: &str,
@@ -172,7 +172,7 @@ impl<'a> Case<'a> {
         Ok(())
     }
 
-    /// Applies the `ConfigNamespace` with the fields in `spec`, and waits until they are in force.
+    /// Applies the `ConfigNamespace` with the fields in `spec`, and waits until they take effect.
     pub(super) fn apply_namespace(&self, spec: &Value) -> anyhow::Result<()> {
         self.apply(&[manifests::config_namespace(self.name, spec)])?;
         let generation = self.generation("confignamespace")?;
@@ -192,7 +192,7 @@ impl<'a> Case<'a> {
         Ok(())
     }
 
-    /// The second admin approves the pending change of the `ConfigNamespace`; waits until it is in force.
+    /// Approves the pending change of the `ConfigNamespace` as the second admin, and waits until it takes effect.
     pub(super) fn approve_governance(&self, object: &Value) -> anyhow::Result<()> {
         let review = publish::review_patch(OTHER_ADMIN, text_at(object, "/status/governance/digest"), "Agreed");
         let patch = [
@@ -211,13 +211,14 @@ impl<'a> Case<'a> {
             .map(drop)
     }
 
-    /// The generation of the case's object of this kind. It asks the API server, because the watcher may lag behind a write.
+    /// The generation of the case's object of this kind. Queries the API server, because the watcher may lag behind a
+    /// write.
     pub(super) fn generation(&self, kind: &str) -> anyhow::Result<Value> {
         let object = self.demo.kubectl.get(NAMESPACE, kind, self.name)?;
         Ok(object.with_context(|| format!("the {kind} is gone"))?["metadata"]["generation"].take())
     }
 
-    /// The editor sets `mode` in the `ConfigSet`. Returns its request once that awaits a review.
+    /// Sets `mode` in the `ConfigSet` as the editor, and returns the request once it awaits review.
     pub(super) fn submit(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Arc<Value>> {
         apply(
             self.demo,
@@ -255,7 +256,7 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// The pods of a workload, including those that terminate.
+    /// The pods of a workload, including terminating ones.
     pub(super) fn pods(&self, workload: &str) -> Vec<Arc<Value>> {
         self.watcher.list("pod", WORKLOAD_LABEL, workload)
     }
@@ -307,12 +308,12 @@ impl<'a> Case<'a> {
     }
 }
 
-/// Whether a condition is true for the object's newest generation.
+/// Whether the condition `kind` is true for the object's current generation.
 pub(super) fn is_condition_true(object: &Value, kind: &str) -> bool {
     matches!(check_condition(object, kind), PollResult::Found(()))
 }
 
-/// The conditions that concern a rollout, on one line.
+/// Formats the rollout-related conditions on one line.
 fn describe_conditions(object: &Value) -> String {
     let shown = ["Ready", "Stalled", "GovernancePending", "Delivered"]
         .into_iter()
@@ -335,7 +336,7 @@ pub(super) fn manifest_file(demo: &DemoContext<'_>, objects: &[Value]) -> anyhow
     Ok(file)
 }
 
-/// Applies objects as `person`, or as the admin.
+/// Applies objects as `user`, or as the admin if that is `None`.
 pub(super) fn apply(demo: &DemoContext<'_>, user: Option<&str>, objects: &[Value]) -> anyhow::Result<()> {
     let file = manifest_file(demo, objects)?;
     let path = file.path().display().to_string();

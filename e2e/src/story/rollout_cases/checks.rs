@@ -12,9 +12,9 @@ use crate::harness::console::{PollResult, format_duration};
 
 /// The highest share of failed requests that the check accepts. The mode `errors` fails half of them.
 const MAX_ERROR_RATIO: f64 = 0.05;
-/// From the first breach to the undo.
+/// The longest acceptable time from the first breach to the undo.
 const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
-/// Longer than the three evaluations that fail a stage.
+/// How long a block must last; longer than the three evaluations that fail a stage.
 const BLOCK_DURATION: Duration = Duration::from_secs(40);
 
 fn error_ratio_query(workload: &str) -> String {
@@ -22,7 +22,7 @@ fn error_ratio_query(workload: &str) -> String {
     format!("{} / {}", rate("app_errors_total"), rate("app_requests_total"))
 }
 
-/// A list with one check, of the error ratio of `workload`.
+/// A `checks` list with a single check on the error ratio of `workload`.
 pub(super) fn error_check(workload: &str) -> Value {
     json!([{"name": "errors", "query": error_ratio_query(workload), "max": MAX_ERROR_RATIO}])
 }
@@ -31,7 +31,7 @@ fn application(case: &Case<'_>, soak: &str) -> Application {
     Application::staged(case.name).with_canary_stage(json!({"soak": soak, "checks": error_check(&case.canary)}))
 }
 
-/// Waits until the error ratio of `workload` satisfies `comparison` with the maximum.
+/// Waits until the error ratio of `workload` is below (`<`) or above (`>`) the maximum, as `comparison` selects.
 pub(super) fn await_ratio(case: &Case<'_>, workload: &str, comparison: &str) -> anyhow::Result<()> {
     let query = format!("{} {comparison} {MAX_ERROR_RATIO}", error_ratio_query(workload));
     let since = Timestamp::now();
@@ -42,7 +42,8 @@ pub(super) fn await_ratio(case: &Case<'_>, workload: &str, comparison: &str) -> 
     })
 }
 
-/// Expects the undo within the limit of the first breach that Prometheus recorded, with query and value in status and audit log.
+/// Expects an undo within `MAX_UNDO_TIME` of the first breach that Prometheus recorded, with the query and value in the
+/// status and the audit log.
 pub(super) fn await_undo_by_check(
     case: &Case<'_>,
     change: &Change,

@@ -1,4 +1,4 @@
-//! Values that crash pods, but not at once.
+//! Cases with values that crash pods after a delay.
 
 use anyhow::Context as _;
 use serde_json::json;
@@ -19,7 +19,7 @@ pub(super) fn failed_liveness_probe(case: &Case<'_>) -> anyhow::Result<String> {
     case.expect_undo_in_canary("hang", &["liveness probe"], |_| Ok(()))
 }
 
-/// The canary, which passed first, begins to crash after the last stage has passed too.
+/// The canary passes its stage, and starts crashing only after the last stage has passed too.
 pub(super) fn crash_during_bake(case: &Case<'_>) -> anyhow::Result<String> {
     case.deploy(&Application::staged(case.name).with_rollout(json!({"bake": null})))?;
     let change = case.publish("fragile", true)?;
@@ -41,7 +41,8 @@ pub(super) fn crash_during_bake(case: &Case<'_>) -> anyhow::Result<String> {
     ))
 }
 
-/// Reloader answers the change of the `ConfigMap` by editing the pod template, just after the operator has.
+/// Simulates Stakater Reloader, which reacts to the `ConfigMap` change by editing the pod template just after the
+/// operator does.
 pub(super) fn reloader_edit(case: &Case<'_>) -> anyhow::Result<String> {
     case.deploy(&Application::staged(case.name).with_canary_stage(json!({"soak": null})))?;
     case.expect_undo_in_canary("exit-after 5", &["crash-looping"], |change| {

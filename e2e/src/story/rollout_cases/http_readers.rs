@@ -1,4 +1,4 @@
-//! Pods that read over HTTP: `spec.watch` protects them without a projection or a restart.
+//! Cases with pods that read over HTTP: `spec.watch` protects them without a projection or a restart.
 
 use serde_json::{Value, json};
 
@@ -51,13 +51,13 @@ pub(super) fn crash_is_undone(case: &Case<'_>) -> anyhow::Result<String> {
     ))
 }
 
-/// Every other case asserts that its requests have no warning.
+/// `autoUndo` without a trigger must produce a warning. Every other case asserts that its requests have none.
 pub(super) fn undo_without_trigger_warns(case: &Case<'_>) -> anyhow::Result<String> {
     const CODE: &str = "AutoUndoWithoutTrigger";
     case.apply_namespace(&json!({"projections": [{"configMapName": case.name, "format": "keys"}]}))?;
     let manifest = manifest_file(case.demo, &[manifests::config_set(case.name, GOOD, true)])?;
     let diff = ["confman", "diff", "-f", &manifest.path().display().to_string()];
-    // Its exit code tells whether there is a difference.
+    // The exit code only says whether there is a difference, so it is ignored.
     let diff = case.demo.kubectl.command(Some(EDITOR), &diff).output()?;
     let diff = String::from_utf8_lossy(&[diff.stdout, diff.stderr].concat()).into_owned();
 

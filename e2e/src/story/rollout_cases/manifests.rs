@@ -6,13 +6,13 @@ use crate::story::{CLUSTER, READER_KEY_SECRET, SYSTEM_NAMESPACE};
 
 /// The one key of each config namespace. The `serve` command of `reader` documents its values.
 pub(super) const KEY: &str = "MODE";
-/// Label of pods and workloads with the name of their case.
+/// Label on pods and workloads that holds the name of their case.
 pub(super) const CASE_LABEL: &str = "case";
-/// Label of pods with the name of their workload.
+/// Label on pods that holds the name of their workload.
 pub(super) const WORKLOAD_LABEL: &str = "workload";
-/// Pointer to the pod spec of a workload.
+/// JSON pointer to a workload's pod spec.
 pub(super) const POD_SPEC: &str = "/spec/template/spec";
-/// Pointer to its only container.
+/// JSON pointer to a workload's only container.
 pub(super) const CONTAINER: &str = "/spec/template/spec/containers/0";
 
 /// The manifests of one case: its `ConfigNamespace` spec and its workloads.
@@ -77,7 +77,7 @@ impl Application {
     }
 }
 
-/// Name of the canary's workload and `ConfigMap`. Those of the main stage have the name of the case.
+/// Name of the canary's workload and `ConfigMap`. Those of the main stage are named after the case.
 pub(super) fn canary_name(name: &str) -> String {
     format!("{name}-canary")
 }

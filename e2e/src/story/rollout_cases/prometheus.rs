@@ -15,7 +15,7 @@ const MANIFEST: &str = "e2e/src/story/rollout_cases/prometheus.yaml";
 
 pub(super) struct Prometheus<'a> {
     demo: &'a DemoContext<'a>,
-    /// A cluster names one Prometheus, so the case that stops it must not overlap with those that query it.
+    /// A cluster has one Prometheus, so the case that stops it must not overlap with those that query it.
     users: RwLock<()>,
 }
 
@@ -27,7 +27,7 @@ impl<'a> Prometheus<'a> {
         }
     }
 
-    /// Starts it, and names it in the `ConfmanCluster`.
+    /// Deploys Prometheus, and configures the `ConfmanCluster` to use it.
     pub(super) fn install(&self) -> anyhow::Result<()> {
         let demo = self.demo;
         demo.kubernetes
@@ -47,12 +47,12 @@ impl<'a> Prometheus<'a> {
         demo.await_condition("deployment", "prometheus", "Available").map(drop)
     }
 
-    /// Keeps it running for as long as the guard lives.
+    /// Keeps other cases from stopping Prometheus while the guard lives.
     pub(super) fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
         self.users.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until no other case needs it.
+    /// Waits until no other case uses Prometheus, and excludes them while the guard lives.
     pub(super) fn lock_exclusive(&self) -> RwLockWriteGuard<'_, ()> {
         self.users.write().unwrap_or_else(PoisonError::into_inner)
     }

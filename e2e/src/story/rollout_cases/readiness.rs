@@ -1,4 +1,4 @@
-//! A canary that loses readiness during its soak.
+//! Cases in which the canary loses readiness during its soak.
 
 use std::time::Duration;
 

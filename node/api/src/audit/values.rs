@@ -1,4 +1,5 @@
-//! Audit events as pages with `values=true` show them. The added fields are not part of the hash.
+//! Audit events as returned with `values=true`, which adds the actor's type and the old and new values. The added
+//! fields are not hashed.
 
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditResource, AuditWorkflow};
 use confman_core::digest::Digest;
@@ -17,7 +18,7 @@ use crate::diff::present;
 pub struct AuditEventWithValues {
     /// The event as it is hashed.
     pub event: AuditEvent,
-    /// `actor.type`.
+    /// The kind of actor, serialized as `actor.type`.
     pub actor_type: ActorType,
     /// The value before the event. None if the key had none, or the event publishes no version.
     pub previous: Option<AuditValue>,
@@ -25,27 +26,27 @@ pub struct AuditEventWithValues {
     pub new: Option<AuditValue>,
 }
 
-/// One side of a change.
+/// The old or new value of a change.
 #[derive(Clone, Debug)]
 pub enum AuditValue {
     /// The value is in the history and is not secret.
     Shown {
         /// Any JSON, including `null`; binary as a base64 string.
         value: Box<RawValue>,
-        /// Tells binary and secret references from text.
+        /// Distinguishes binary values and secret references from text.
         value_type: ValueType,
     },
     /// There was a value, but it is not shown.
     Omitted(OmissionReason),
 }
 
-/// Why a value is not shown: it is a `secret`, or it has `expired` from the history under the retention.
+/// Why a value is omitted: it is a `secret`, or it has `expired` under the history retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum OmissionReason {
     /// The version was stored as a secret, or a schema marks its key secret now.
     Secret,
-    /// The retention has dropped the version.
+    /// History retention has deleted the version.
     Expired,
 }
 
@@ -62,7 +63,7 @@ pub enum ActorType {
 }
 
 impl ActorType {
-    /// Depends on the principal alone, so that the type of a past event never changes.
+    /// Classifies an actor by the principal alone, so that the type of a past event never changes.
     pub fn for_principal(principal: &Principal) -> Self {
         match principal.kind {
             PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => Self::Service,

@@ -1,4 +1,4 @@
-//! The audit trail for a reader: pages by filter, exports line by line, and the walk of a node over its own chain.
+//! Client methods for the audit log: filtered pages, streamed exports and hash chain verification.
 
 use std::time::Duration;
 
@@ -16,32 +16,32 @@ use crate::audit::{AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyV
 use crate::limits;
 use crate::listing::{Page, Paging};
 
-/// An export that brings nothing for so long is broken.
+/// An export that delivers no data for this long counts as broken.
 const EXPORT_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Which events are asked for: all of what is given must hold.
+/// Filters for audit events. An event must match every filter that is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuditQuery {
-    /// By this principal.
+    /// Only events caused by this principal.
     pub actor: Option<Principal>,
-    /// Of this key.
+    /// Only events about this key.
     pub key: Option<ConfigKey>,
-    /// This action.
+    /// Only events with this action.
     pub action: Option<AuditAction>,
-    /// Of this publish request.
+    /// Only events of this publish request.
     pub request: Option<RequestId>,
-    /// At this time or later.
+    /// Only events at or after this time.
     pub from: Option<Timestamp>,
-    /// Before this time.
+    /// Only events before this time.
     pub to: Option<Timestamp>,
 }
 
-/// In which order a page has its events.
+/// The sort order of a page of audit events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AuditOrder {
-    /// The last first.
+    /// Reverse chronological order.
     NewestFirst,
-    /// As they happened.
+    /// Chronological order.
     OldestFirst,
 }
 
@@ -66,7 +66,7 @@ impl AuditQuery {
     }
 }
 
-/// An export on its way: one line at a time is in memory.
+/// A streaming audit export, which is read one line at a time to bound memory use.
 #[derive(Debug)]
 pub struct AuditExport {
     response: Response,
@@ -74,10 +74,10 @@ pub struct AuditExport {
 }
 
 impl AuditExport {
-    /// The next line; none behind the last. An export without [`AuditLine::End`] was cut off.
+    /// Returns the next line, or `None` at the end of the stream. An export without [`AuditLine::End`] was truncated.
     ///
     /// # Errors
-    /// If the connection breaks, or a line is none of an export, or longer than [`limits::AUDIT_LINE`].
+    /// If the connection breaks, or a line is malformed or longer than [`limits::AUDIT_LINE`].
     pub async fn next_line(&mut self) -> Result<Option<AuditLine>, ClientError> {
         loop {
             if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
@@ -110,7 +110,7 @@ fn connection_error(error: &dyn std::error::Error) -> ClientError {
 }
 
 impl Client {
-    /// One page of events of a namespace and those below it. It may be empty and not the last.
+    /// Returns one page of the events of a namespace and its descendants. An empty page is not necessarily the last.
     pub async fn audit(
         &self,
         namespace: &NamespacePath,
@@ -122,8 +122,8 @@ impl Client {
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Like [`Self::audit`], with the values that the events published. Large values make a page shorter. Nodes before
-    /// 0.3.0 refuse it with `invalid-parameter`.
+    /// Like [`Self::audit`], but includes the published values. Large values make a page shorter. Nodes before 0.3.0
+    /// reject the request with `invalid-parameter`.
     pub async fn audit_with_values(
         &self,
         namespace: &NamespacePath,
@@ -143,7 +143,8 @@ impl Client {
         query.add_to_query(self.read_query()).with("order", order).page(paging)
     }
 
-    /// Begins an export of the whole chain, oldest first, that shows the events of a namespace and those below it.
+    /// Starts an export of the whole chain, oldest first, in which the events of `namespace` and its descendants are
+    /// shown.
     pub async fn export_audit(
         &self,
         namespace: &NamespacePath,
@@ -152,7 +153,7 @@ impl Client {
         let query = query.add_to_query(self.read_query());
         let mut request = self.read_request(query.into_path(&resource_path("audit", namespace)));
         request.headers.push(("accept", "application/x-ndjson".to_owned()));
-        // All of it takes as long as it takes.
+        // A full export can take arbitrarily long, so the body has no overall timeout.
         request.timeout_mode = TimeoutMode::Stream;
         let response = self.transport.send(&request).await?;
         Ok(AuditExport {
@@ -161,7 +162,7 @@ impl Client {
         })
     }
 
-    /// Has one node walk its chain, from the first event or from a cursor.
+    /// Asks one node to verify its hash chain, starting at the first event or at `cursor`.
     pub async fn verify_audit(&self, cursor: Option<&str>) -> Result<AuditVerifyView, ClientError> {
         let query = self.read_query().with("cursor", cursor);
         self.get(query.into_path("/api/v1/audit:verify")).await

@@ -1,4 +1,4 @@
-//! What an admin does with the cluster itself.
+//! Client methods for cluster administration: status, membership, leadership, snapshots, backups and stamp keys.
 
 use confman_core::cluster::StampKey;
 use reqwest::Method;
@@ -10,13 +10,13 @@ use crate::cluster::{
 };
 
 impl Client {
-    /// How every member of the cluster does.
+    /// Returns the status of every cluster member.
     pub async fn cluster_status(&self) -> Result<ClusterStatusView, ClientError> {
         self.get("/api/v1/admin/status".to_owned()).await
     }
 
-    /// Makes whoever is at `address` (`host:port`) a member: it must be started for this cluster, with an empty volume.
-    /// Asked again it says how far that is.
+    /// Adds the node at `address` (`host:port`), which must have been started for this cluster with an empty volume.
+    /// Repeating the request reports its progress.
     pub async fn add_member(&self, address: &str) -> Result<MembershipView, ClientError> {
         self.change_membership(MembershipBody {
             add: Some(address.to_owned()),
@@ -25,7 +25,7 @@ impl Client {
         .await
     }
 
-    /// Ends the membership of a node.
+    /// Removes a node from the cluster.
     pub async fn remove_member(&self, node_id: &str) -> Result<MembershipView, ClientError> {
         self.change_membership(MembershipBody {
             add: None,
@@ -39,7 +39,7 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// Hands the leadership over: to the voter with this id, or to the one that is closest to the leader.
+    /// Transfers leadership to the voter with the ID `to`, or by default to the most up-to-date voter.
     pub async fn transfer_leader(&self, to: Option<&str>) -> Result<LeaderView, ClientError> {
         let body = TransferBody {
             to: to.map(str::to_owned),
@@ -48,29 +48,29 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// Takes a snapshot of the node that answers.
+    /// Takes a snapshot on the responding node.
     pub async fn take_snapshot(&self) -> Result<SnapshotView, ClientError> {
         let request = self.write_request(Method::POST, "/api/v1/admin/snapshot".to_owned());
         self.send_write(&request).await
     }
 
-    /// Takes a backup from the node that answers.
+    /// Takes a backup from the responding node.
     pub async fn take_backup(&self) -> Result<BackupView, ClientError> {
         let request = self.write_request(Method::POST, "/api/v1/admin/backup".to_owned());
         self.send_write(&request).await
     }
 
-    /// The complete backups of the cluster, the oldest first.
+    /// Lists the cluster's complete backups, oldest first.
     pub async fn backups(&self) -> Result<BackupsView, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/backups")).await
     }
 
-    /// The keys that admission stamps with.
+    /// Lists the public keys that verify admission's stamps.
     pub async fn stamp_keys(&self) -> Result<StampKeysView, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/stamp-keys")).await
     }
 
-    /// Asks another admin to agree to a stamp key that no present one vouches for.
+    /// Requests a stamp key that no current key has signed. Another admin must approve it.
     pub async fn add_stamp_key(&self, key: &StampKey) -> Result<GovernedResult<StampKey>, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/admin/stamp-keys".to_owned(), key)?;
         self.send_governed(&request).await

@@ -1,4 +1,4 @@
-//! Server-sent events of one connection after the other.
+//! Decodes server-sent events for `Watch`, across reconnections.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -8,20 +8,18 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
 use sse_stream::{Sse, SseByteStream};
 
-/// One event.
+/// One server-sent event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Event {
-    /// Its own id, where it has one.
+    /// The event's own `id` field; never carried over from an earlier event.
     pub(super) id: Option<String>,
-    /// Its name.
     pub(super) name: String,
-    /// Its data.
     pub(super) data: String,
 }
 
 type SseStream = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Send + Sync>>;
 
-/// The current connection, and the reconnection delay that outlives it.
+/// The current connection's event stream, and the server's reconnection delay, which outlives the connection.
 #[derive(Default)]
 pub(super) struct EventDecoder {
     stream: Option<SseStream>,
@@ -29,12 +27,12 @@ pub(super) struct EventDecoder {
 }
 
 impl EventDecoder {
-    /// How long the node asked to wait before the next connection.
+    /// Returns the reconnection delay that the node last sent in a `retry` field.
     pub(super) fn retry(&self) -> Option<Duration> {
         self.retry
     }
 
-    /// Reads from a new connection. An unfinished event of the last one is dropped.
+    /// Switches to a new connection, dropping any incomplete event of the previous one.
     pub(super) fn connect(&mut self, body: impl Stream<Item = Bytes> + Send + Sync + 'static) {
         self.stream = Some(Box::pin(SseByteStream::new(body.map(Ok::<_, Infallible>))));
     }
@@ -43,7 +41,7 @@ impl EventDecoder {
         self.stream = None;
     }
 
-    /// The next event with data; none if there is no connection or it has ended.
+    /// Returns the next event that has data, or `None` if there is no connection or it has ended.
     pub(super) async fn next(&mut self) -> Option<Event> {
         while let Some(Ok(block)) = self.stream.as_mut()?.next().await {
             self.retry = block.retry.map(Duration::from_millis).or(self.retry);
@@ -63,7 +61,7 @@ mod tests {
 
     use super::*;
 
-    /// All events of a connection that delivers `text` in pieces of `size` bytes.
+    /// Returns all events of a connection that delivers `text` in chunks of `size` bytes.
     fn receive(events: &mut EventDecoder, text: &'static str, size: usize) -> Vec<Event> {
         events.connect(futures::stream::iter(
             text.as_bytes().chunks(size).map(Bytes::from_static),

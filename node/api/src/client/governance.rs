@@ -1,4 +1,4 @@
-//! Config namespaces, as a whole and by parts, and stored schemas.
+//! Client methods for config namespaces, their parts (roles, workflow, schema binding, webhooks) and stored schemas.
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
@@ -17,11 +17,11 @@ use crate::namespaces::{
 use crate::schema::{SchemaReport, SchemaView, SchemaWrittenView};
 use crate::webhook::WebhooksView;
 
-/// Everything of a namespace, as parts are named.
+/// The part name that addresses all settings of a namespace.
 const ALL_SETTINGS: &str = "settings";
 
 impl Client {
-    /// One page of the namespaces that the client may read.
+    /// Lists one page of the namespaces that the caller may read.
     pub async fn namespaces(&self, paging: &Paging) -> Result<Page<NamespaceView>, ClientError> {
         self.get(self.read_query().page(paging).into_path("/api/v1/namespaces"))
             .await
@@ -36,12 +36,13 @@ impl Client {
         self.send_governed(&request).await
     }
 
-    /// A namespace; none when there is none (or it may not be seen).
+    /// Reads a namespace. Returns `None` if it does not exist or the caller may not read it.
     pub async fn namespace(&self, namespace: &NamespacePath) -> Result<Option<NamespaceView>, ClientError> {
         self.get_part(namespace, ALL_SETTINGS).await
     }
 
-    /// Creates or replaces a namespace; what loosens it waits for others. `expected`: its revision, 0 for none.
+    /// Creates or replaces a namespace; a loosening change awaits approval. `expected` is the required revision of the
+    /// namespace, or 0 if it must not exist.
     pub async fn set_namespace(
         &self,
         namespace: &NamespacePath,
@@ -51,7 +52,7 @@ impl Client {
         self.set_part(namespace, ALL_SETTINGS, settings, expected).await
     }
 
-    /// Deletes an empty namespace. `expected`: its revision.
+    /// Deletes an empty namespace. `expected` is the required revision of the namespace.
     pub async fn delete_namespace(&self, namespace: &NamespacePath, expected: Option<u64>) -> Result<(), ClientError> {
         let request = self.write_request(Method::DELETE, part_path(namespace, ALL_SETTINGS));
         self.transport
@@ -60,13 +61,14 @@ impl Client {
             .map(drop)
     }
 
-    /// The role assignments of a namespace.
+    /// Reads the role assignments of a namespace.
     pub async fn roles(&self, namespace: &NamespacePath) -> Result<Option<RoleAssignments>, ClientError> {
         let part = self.get_part::<RolesView>(namespace, "roles").await?;
         Ok(part.map(|part| part.roles))
     }
 
-    /// Replaces them; what loosens them waits for others. `expected`: the revision of the namespace, here and below.
+    /// Replaces the role assignments; a loosening change awaits approval. `expected` is the required revision of the
+    /// namespace.
     pub async fn set_roles(
         &self,
         namespace: &NamespacePath,
@@ -76,12 +78,12 @@ impl Client {
         self.set_part(namespace, "roles", &RolesView { roles }, expected).await
     }
 
-    /// The workflow of a namespace: a namespace without one of its own has none in it.
+    /// Reads a namespace's own workflow. The view's `workflow` is `None` if the namespace sets none.
     pub async fn workflow(&self, namespace: &NamespacePath) -> Result<Option<WorkflowView>, ClientError> {
         self.get_part(namespace, "workflow").await
     }
 
-    /// Replaces it; what loosens it waits for others.
+    /// Replaces the workflow; a loosening change awaits approval. `expected` is the required revision of the namespace.
     pub async fn set_workflow(
         &self,
         namespace: &NamespacePath,
@@ -92,12 +94,13 @@ impl Client {
             .await
     }
 
-    /// The schema that a namespace binds: a namespace that binds none has none in it.
+    /// Reads a namespace's own schema binding. The view's `schema` is `None` if the namespace binds none.
     pub async fn schema_binding(&self, namespace: &NamespacePath) -> Result<Option<SchemaBindingView>, ClientError> {
         self.get_part(namespace, "schema").await
     }
 
-    /// Replaces it; what loosens it waits for others.
+    /// Replaces the schema binding; a loosening change awaits approval. `expected` is the required revision of the
+    /// namespace.
     pub async fn bind_schema(
         &self,
         namespace: &NamespacePath,
@@ -108,7 +111,7 @@ impl Client {
             .await
     }
 
-    /// What a schema would break if a namespace bound it; nothing changes.
+    /// Dry run: reports the violations that binding `schema` would cause, without changing anything.
     pub async fn try_schema(
         &self,
         namespace: &NamespacePath,
@@ -119,12 +122,12 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// The webhooks of a namespace and how they do.
+    /// Reads the webhooks of a namespace with their delivery status.
     pub async fn webhooks(&self, namespace: &NamespacePath) -> Result<Option<WebhooksView>, ClientError> {
         self.get_part(namespace, "webhooks").await
     }
 
-    /// Replaces them; what loosens them waits for others. `expected`: the revision of the namespace, here and below.
+    /// Replaces the webhooks; a loosening change awaits approval. `expected` is the required revision of the namespace.
     pub async fn set_webhooks(
         &self,
         namespace: &NamespacePath,
@@ -136,13 +139,14 @@ impl Client {
             .await
     }
 
-    /// A revision of a schema, the last one by default; none when there is none (or it may not be seen).
+    /// Reads a revision of a stored schema, by default the latest. Returns `None` if it does not exist or the caller
+    /// may not read it.
     pub async fn schema(&self, path: &NamespacePath, revision: Option<u64>) -> Result<Option<SchemaView>, ClientError> {
         let query = self.read_query().with("revision", revision);
         not_found_as_none(self.get(query.into_path(&format!("/api/v1/schemas{path}"))).await)
     }
 
-    /// Stores the next revision of a schema. `expected`: the last revision, 0 for none.
+    /// Stores the next revision of a schema. `expected` is the required latest revision, or 0 if there must be none.
     pub async fn write_schema(
         &self,
         path: &NamespacePath,

@@ -1,4 +1,4 @@
-//! What an admin does with API keys and the identity of the cluster; what a node says of itself.
+//! Client methods for API keys, authentication settings, `whoami`, health probes and the `OpenAPI` document.
 
 use confman_core::identity::Identity;
 use reqwest::header::CONTENT_TYPE;
@@ -11,49 +11,49 @@ use crate::listing::{Page, Paging};
 use crate::whoami::{HealthView, WhoamiView};
 
 impl Client {
-    /// Who the client is to the cluster.
+    /// Returns the caller's identity and roles.
     pub async fn whoami(&self) -> Result<WhoamiView, ClientError> {
         self.get("/api/v1/whoami".to_owned()).await
     }
 
-    /// Issues a key; its text is in the answer and nowhere else.
+    /// Issues an API key. The response is the only place where the secret key appears.
     pub async fn issue_key(&self, body: &IssueKeyBody) -> Result<KeyIssuedView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/keys".to_owned(), body)?;
         self.send_write(&request).await
     }
 
-    /// One page of the keys whose admin the client is.
+    /// Lists one page of the API keys that the caller administers.
     pub async fn issued_keys(&self, paging: &Paging) -> Result<Page<ApiKeyView>, ClientError> {
         self.get(self.read_query().page(paging).into_path("/api/v1/keys")).await
     }
 
-    /// Ends a key.
+    /// Revokes an API key.
     pub async fn revoke_key(&self, name: &str) -> Result<(), ClientError> {
         let request = self.write_request(Method::DELETE, format!("/api/v1/keys/{name}"));
         self.transport.send(&request).await.map(drop)
     }
 
-    /// What can authenticate a person.
+    /// Reads the cluster's authentication settings.
     pub async fn identity(&self) -> Result<Identity, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/identity")).await
     }
 
-    /// Changes it, or asks others to.
+    /// Changes the authentication settings, or submits the change for approval.
     pub async fn set_identity(&self, identity: &Identity) -> Result<GovernedResult<Identity>, ClientError> {
         let request = self.json_request(Method::PUT, "/api/v1/admin/identity".to_owned(), identity)?;
         self.send_governed(&request).await
     }
 
-    /// Whether the process of the node that answers works.
+    /// Queries the liveness probe of the responding node.
     pub async fn health(&self) -> Result<HealthView, ClientError> {
         self.get("/health".to_owned()).await
     }
 
-    /// Whether the node that answers should be sent requests; with `quorum`, also whether one confirms the leader.
+    /// Queries the readiness probe of the responding node. With `quorum`, a quorum must also confirm the leader.
     pub async fn readiness(&self, quorum: bool) -> Result<HealthView, ClientError> {
         let level = if quorum { "linearizable" } else { "local" };
         let mut request = self.read_request(format!("/health/ready?level={level}"));
-        // Not ready is no problem: a problem is of another media type.
+        // A 503 with plain JSON is the probe's "not ready" result. Real problems have a different media type.
         request.is_expected = |response| {
             let media_type = response.headers().get(CONTENT_TYPE);
             response.status() == StatusCode::SERVICE_UNAVAILABLE
@@ -62,7 +62,7 @@ impl Client {
         read_json(self.transport.send(&request).await?, RequestKind::Read).await
     }
 
-    /// The description of the interface (`OpenAPI` 3.1), as text.
+    /// Fetches the `OpenAPI` 3.1 document as text.
     pub async fn openapi(&self) -> Result<String, ClientError> {
         let request = self.read_request("/api/v1/openapi.json".to_owned());
         read_text(self.transport.send(&request).await?, RequestKind::Read).await

@@ -1,4 +1,5 @@
-//! The client's half of a [Kubernetes login](confman_core::login): a private key, its stamp, and their renewal.
+//! The client side of a [Kubernetes login](confman_core::login): a private key and its stamp, which sign each request
+//! and are renewed before they expire.
 
 use std::fmt;
 use std::sync::Arc;
@@ -28,7 +29,7 @@ impl LoginKey {
         Ok(Self(bytes))
     }
 
-    /// What admission binds to the user.
+    /// Returns the public key that admission binds to the user.
     pub fn public_key(&self) -> [u8; 32] {
         login::public_key(&self.0)
     }
@@ -45,7 +46,7 @@ pub struct Login {
 }
 
 impl Login {
-    /// From a stamp that was issued just now.
+    /// Creates a login from a stamp that was just issued, and records the clock offset.
     pub fn new(key: LoginKey, stamp: Signed<LoginStatement>) -> Self {
         let clock_offset_ms = stamp.statement.time.as_millis().saturating_sub(local_millis());
         Self {
@@ -55,7 +56,7 @@ impl Login {
         }
     }
 
-    /// Whether it is valid for at least another minute.
+    /// Returns `true` if the login is valid for at least another minute.
     pub fn is_fresh(&self) -> bool {
         let expires_at = self.stamp.statement.expires_at().as_millis();
         expires_at.saturating_sub(self.now().as_millis()) > RENEW_BEFORE_MS
@@ -73,14 +74,15 @@ fn local_millis() -> i64 {
 
 /// Obtains new logins, normally from the Kubernetes API server.
 pub trait LoginProvider: Send + Sync {
-    /// A new login. A watch retries after a [transient](ClientError::is_transient) error and ends with any other.
+    /// Obtains a new login. A watch retries after a [transient](ClientError::is_transient) error, and stops on any
+    /// other.
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>>;
 }
 
-/// A login that renews itself before it expires, and once when a node refuses it. Clones share it.
+/// A login that renews itself before it expires, and once when a node rejects it. Clones share the login.
 #[derive(Clone)]
 pub struct Session {
-    /// None after a node refused it.
+    /// `None` after a node has rejected the login.
     current: Arc<Mutex<Option<Login>>>,
     provider: Arc<dyn LoginProvider>,
 }
@@ -94,7 +96,7 @@ impl Session {
         }
     }
 
-    /// The bearer token for one request.
+    /// Signs a bearer token for one request, renewing the login first if necessary.
     pub async fn token(&self, request: RequestHead, body: &[u8]) -> Result<String, ClientError> {
         // Held while renewing, so that concurrent requests share one renewal.
         let mut current = self.current.lock().await;
@@ -107,7 +109,7 @@ impl Session {
         Ok(token.encode())
     }
 
-    /// Drops the current login if `error` says that a node refused it, and returns whether it did.
+    /// Drops the current login if `error` says that a node rejected it, and returns whether it did.
     pub(super) async fn discard_if_rejected(&self, error: &ClientError) -> bool {
         let field = error.problem().and_then(|problem| problem.field.as_deref());
         let is_rejected = field == Some(login::PROBLEM_FIELD);
@@ -127,7 +129,7 @@ impl PartialEq for Session {
 impl Eq for Session {}
 
 impl fmt::Debug for Session {
-    /// Without the key.
+    /// Omits the private key.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("Session")
     }

@@ -1,4 +1,4 @@
-//! The operator's client: `/internal/v1/*` over mutual TLS.
+//! The operator's client for the internal API, `/internal/v1/*`, over mutual TLS.
 
 use std::time::Duration;
 
@@ -18,32 +18,32 @@ use crate::internal::{
     RequestState, RetireStampKey, ReviewRequest, StampKey, SubmitRequest, WithdrawRequest,
 };
 
-/// Names on a page; each is under a kilobyte.
+/// Page size when listing request references, each of which is under a kilobyte.
 const REFERENCE_PAGE_SIZE: usize = 1000;
 
-/// What a courier needs to reach a cluster.
+/// Connection settings of an [`OperatorClient`].
 #[derive(Clone)]
 pub struct OperatorClientOptions {
     /// `https://host:8444` of every node, in ordinal order.
     pub endpoints: Vec<String>,
-    /// CA of the cluster, PEM.
+    /// The cluster's CA certificate, in PEM.
     pub ca_pem: Vec<u8>,
-    /// Certificate of the courier, PEM chain.
+    /// The operator's client certificate chain, in PEM.
     pub certificate_pem: Vec<u8>,
-    /// Its key, PEM.
+    /// The private key of the client certificate, in PEM.
     pub key_pem: Vec<u8>,
-    /// Longest wait for one answer. A node itself waits up to 10 s for a commit; 15 s leaves it room to say so.
+    /// Timeout for one response. A node waits up to 10 s for a commit, so 15 s lets it report its own timeout first.
     pub timeout: Duration,
 }
 
-/// A client for the courier's routes; cheap to clone, keeps its connections.
+/// A client for the internal API. Clones are cheap and share one connection pool.
 #[derive(Clone, Debug)]
 pub struct OperatorClient {
     transport: Transport,
 }
 
 impl OperatorClient {
-    /// A client with its own connections; nothing is sent yet.
+    /// Creates a client with its own connection pool, without connecting yet.
     pub fn new(options: &OperatorClientOptions) -> Result<Self, BuildError> {
         let identity = (options.certificate_pem.as_slice(), options.key_pem.as_slice());
         let tls = tls_config(Some(&options.ca_pem), Some(identity))?;
@@ -52,25 +52,24 @@ impl OperatorClient {
         })
     }
 
-    /// Over connections that a test has made.
     #[cfg(test)]
     pub(super) fn from_transport(transport: Transport) -> Self {
         Self { transport }
     }
 
-    /// The same identity and connections for one endpoint only, for calls that mean that node.
+    /// Returns a client that shares the identity and connection pool, but talks only to `endpoint`.
     pub fn for_endpoint(&self, endpoint: &str) -> Result<Self, BuildError> {
         Ok(Self {
             transport: self.transport.for_endpoint(endpoint)?,
         })
     }
 
-    /// How the node behind the first endpoint that answers sees the cluster; see [`Self::for_endpoint`] for one node.
+    /// Returns the status of the first node that responds. Use [`Self::for_endpoint`] to query a specific node.
     pub async fn status(&self) -> Result<NodeStatus, ClientError> {
         self.get("/internal/v1/status").await
     }
 
-    /// Bootstraps the cluster through the first endpoint and no other. Repeating it is harmless.
+    /// Bootstraps the cluster through the first endpoint, without failover. Idempotent.
     pub async fn initialise(&self, body: &InitialiseRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let first = self.transport.first_endpoint();
         let transport = self
@@ -82,43 +81,43 @@ impl OperatorClient {
             .await
     }
 
-    /// Adds or removes one member. One that was added votes by itself once it has caught up; asked again, the answer says
-    /// how far that is.
+    /// Adds or removes one member. A new member becomes a voter automatically once it has caught up; repeating the
+    /// request reports its progress.
     pub async fn change_membership(&self, body: &MembershipBody) -> Result<MembershipView, ClientError> {
         self.write(Method::POST, "/internal/v1/membership", body).await
     }
 
-    /// Hands the leadership over, and says who leads.
+    /// Transfers leadership and returns the new leader.
     pub async fn transfer_leader(&self, body: &TransferBody) -> Result<LeaderView, ClientError> {
         self.write(Method::POST, "/internal/v1/transfer-leader", body).await
     }
 
-    /// Lets the node begin to take a backup; its status tells how that ended.
+    /// Starts a backup on the node. Its status later reports the result.
     pub async fn begin_backup(&self) -> Result<NodeStatus, ClientError> {
         self.write(Method::POST, "/internal/v1/backup", &()).await
     }
 
-    /// Adds a stamp key that a current one has signed.
+    /// Adds a stamp key that a current key has signed.
     pub async fn register_stamp_key(&self, body: &RegisterStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys", body).await
     }
 
-    /// Ends a stamp key on the order of a current one.
+    /// Retires a stamp key, with an order signed by a current key.
     pub async fn retire_stamp_key(&self, body: &RetireStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys:retire", body).await
     }
 
-    /// Every stamp key that the cluster knows.
+    /// Lists all stamp keys of the cluster.
     pub async fn stamp_keys(&self) -> Result<Vec<StampKey>, ClientError> {
         self.list("/internal/v1/stamp-keys").await
     }
 
-    /// Changes what governs the cluster as a whole.
+    /// Changes the cluster-wide governance: root admins, identity and delegations.
     pub async fn set_governance(&self, body: &GovernCluster) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::PUT, "/internal/v1/governance", body).await
     }
 
-    /// What governs the cluster as a whole, linearizable.
+    /// Reads the cluster-wide governance and any pending change to it. Linearizable.
     pub async fn governance_status(&self) -> Result<ClusterGovernanceStatus, ClientError> {
         self.get("/internal/v1/governance").await
     }
@@ -128,12 +127,12 @@ impl OperatorClient {
         self.write(Method::PUT, "/internal/v1/namespaces", body).await
     }
 
-    /// Every namespace, linearizable.
+    /// Lists all namespaces. Linearizable.
     pub async fn namespaces(&self) -> Result<Vec<ConfigNamespace>, ClientError> {
         self.list("/internal/v1/namespaces").await
     }
 
-    /// The namespace at `path` and those that the object `name` in `kubernetes_namespace` has claimed, linearizable.
+    /// Lists the namespace at `path` and those claimed by the object `name` in `kubernetes_namespace`. Linearizable.
     pub async fn namespaces_of(
         &self,
         path: &NamespacePath,
@@ -144,17 +143,17 @@ impl OperatorClient {
             .await
     }
 
-    /// Frees the claim of a deleted object.
+    /// Releases a deleted object's claim on its namespace.
     pub async fn release_namespace(&self, body: &ReleaseNamespace) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/namespaces:release", body).await
     }
 
-    /// Opens a publish request; idempotent by its id.
+    /// Submits a publish request. Idempotent by request ID.
     pub async fn submit(&self, body: &SubmitRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/publish-requests", body).await
     }
 
-    /// One publish request as its reviewers see it, linearizable; none when the cluster does not know it.
+    /// Reads a publish request with its review details, or `None` if it does not exist. Linearizable.
     pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         match self.get(format!("/internal/v1/publish-requests/{id}")).await {
             Ok(request) => Ok(Some(request)),
@@ -163,7 +162,7 @@ impl OperatorClient {
         }
     }
 
-    /// The names of every publish request in `state`, page by page, each page linearizable.
+    /// Lists references to all publish requests in `state`, fetching every page. Each page is linearizable.
     pub async fn publish_requests(&self, state: RequestState) -> Result<Vec<RequestReference>, ClientError> {
         let first = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCE_PAGE_SIZE}");
         let mut path = first.clone();
@@ -184,13 +183,12 @@ impl OperatorClient {
         self.write(Method::POST, path, body).await
     }
 
-    /// Ends a pending request: taken back by its requester, or its object is gone.
+    /// Withdraws a pending request, because its requester withdrew it or its object was deleted.
     pub async fn withdraw(&self, body: &WithdrawRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let path = format!("/internal/v1/publish-requests/{}:withdraw", body.request_id);
         self.write(Method::POST, path, body).await
     }
 
-    /// The transport, for what is no command.
     pub(super) fn transport(&self) -> &Transport {
         &self.transport
     }
@@ -204,7 +202,7 @@ impl OperatorClient {
         self.get::<Items<T>>(path).await.map(|list| list.items)
     }
 
-    /// Each write has a trace id of its own: in the log of this process, in that of the node, and in the audit event.
+    /// Sends a write with a new trace ID, which links this process's log, the node's log and the audit event.
     pub(super) async fn write<B: Serialize, T: DeserializeOwned>(
         &self,
         method: Method,

@@ -1,4 +1,4 @@
-//! What the operator reads of namespaces, and how it learns that they have changed.
+//! Methods of the operator's client for namespace status, projections, rollouts and the cluster-wide watch.
 
 use confman_core::ids::{NamespacePath, RequestId};
 use reqwest::Method;
@@ -12,14 +12,16 @@ use crate::projection::{
 };
 
 impl OperatorClient {
-    /// How the namespace at `path` stands, linearizable.
+    /// Reads the counts and health of the namespace at `path`. Linearizable.
     pub async fn namespace_status(&self, path: &NamespacePath) -> Result<NamespaceStatus, ClientError> {
         self.get(format!("/internal/v1/namespace-standing?namespace={path}"))
             .await
     }
 
-    /// The published values of a namespace that is projected, linearizable. Refused with status 403 where it is not, and 413
-    /// where they are too many for a `ConfigMap`. Nodes of version 0.1 answer 406 where the format cannot render a key.
+    /// Reads the published values of a projected namespace as files. Linearizable.
+    ///
+    /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`. Nodes
+    /// of version 0.1 respond with 406 if the format cannot render a key.
     pub async fn projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
         let ProjectionQuery {
             namespace,
@@ -32,8 +34,8 @@ impl OperatorClient {
         .await
     }
 
-    /// The log entries in `after < index <= up_to` that changed what a projection of `namespace` shows, oldest first;
-    /// linearizable. Refused with status 403 unless the namespace is projected or watched.
+    /// Lists the log entries in `after < index <= up_to` that changed the projected content of `namespace`, oldest
+    /// first. Linearizable. Fails with 403 unless the namespace is projected or watched.
     pub async fn publications(
         &self,
         namespace: &NamespacePath,
@@ -45,7 +47,7 @@ impl OperatorClient {
         self.list_publications(&query).await
     }
 
-    /// The log entries after `after` that changed a key of the request `id` in `namespace`, oldest first.
+    /// Lists the log entries after `after` that changed a key of the request `id` in `namespace`, oldest first.
     pub async fn publications_of_keys(
         &self,
         namespace: &NamespacePath,
@@ -71,12 +73,12 @@ impl OperatorClient {
         self.write(Method::POST, path, &rollout).await
     }
 
-    /// Which live values differ from the expected ones, linearizable.
+    /// Returns the keys whose live values differ from the expected ones. Linearizable.
     pub async fn compare(&self, body: &CompareValues) -> Result<CompareResponse, ClientError> {
         self.write(Method::POST, "/internal/v1/compare", body).await
     }
 
-    /// Every change of the cluster, without values: after the event `from`, or from now on.
+    /// Watches every change in the cluster, without values, starting after the event `from` or else now.
     pub fn watch(&self, from: Option<String>) -> Watch {
         Watch::new(
             self.transport().clone(),

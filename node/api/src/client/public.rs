@@ -1,4 +1,5 @@
-//! The client for the public routes: what it needs, and how it sends.
+//! The [`Client`] for the public API: its options, and the helpers that build and send its requests. The methods for
+//! each route are in the sibling modules.
 
 use std::time::Duration;
 
@@ -17,61 +18,61 @@ use super::{BuildError, ClientError};
 use crate::namespaces::PendingView;
 use crate::reading::Consistency;
 
-/// What a client needs to reach a cluster.
+/// Connection settings of a [`Client`].
 #[derive(Clone)]
 pub struct ClientOptions {
     /// `http://host:8080` or `https://…` of one or more nodes, or of the client Service.
     pub endpoints: Vec<String>,
-    /// Who calls.
+    /// The credential to send with every request.
     pub credential: Credential,
-    /// Roots for `https`, PEM.
+    /// Trusted root certificates for `https`, in PEM.
     pub ca_pem: Option<Vec<u8>>,
-    /// Longest wait for one answer. A node itself waits up to the limit `write-time` for a commit.
+    /// Timeout for one response. A node waits up to the `write-time` limit for a commit.
     pub timeout: Duration,
 }
 
-/// What a caller shows to be known.
+/// How a client authenticates.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Credential {
-    /// Nothing: only where the cluster lets anybody read.
+    /// No credential. Works only if the cluster allows anonymous reads.
     Anonymous,
     /// An API key, `confman_ENV_RANDOM`.
     ApiKey(String),
-    /// A bearer token: an ID token of a person, or a token of a workload. Only people decide publish requests.
+    /// A bearer token: a person's ID token, or a workload's token. Only people can review publish requests.
     Token(String),
-    /// A Kubernetes user, for reads, drafts and administration. Nodes refuse reviews made with it.
+    /// A Kubernetes login, for reads, drafts and administration. Nodes reject reviews made with it.
     Kubernetes(Session),
 }
 
-/// A client for the public routes; cheap to clone, keeps its connections.
+/// A client for the public API. Clones are cheap and share one connection pool.
 ///
-/// Every method is one call and answers [`ClientError`] if that fails: a refusal of the rules, another problem, or what
-/// is known of a call that no node answered. What may not be read does not exist: it is none, or a problem with status 404.
+/// Each method sends one request, and returns a [`ClientError`] if it is rejected, fails or gets no response. Anything
+/// that the caller may not read appears not to exist: the result is `None`, or a problem with status 404.
 #[derive(Clone)]
 pub struct Client {
     pub(super) transport: Transport,
     credential: Credential,
-    /// Of every write; none: another one each time.
+    /// Sent with every write. If `None`, each write gets a new random key.
     idempotency_key: Option<IdempotencyKey>,
-    /// Of every read.
+    /// Applies to every read.
     consistency: Consistency,
     max_age: Option<Duration>,
 }
 
-/// What came of a change that may loosen governance.
+/// The result of a change that needs approval if it loosens governance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GovernedResult<T> {
-    /// It is in force.
+    /// The change took effect.
     InForce(T),
-    /// Others decide; until then what was in force still is.
+    /// The change awaits approval, and the previous settings stay in effect.
     Pending(PendingView),
 }
 
 impl Client {
-    /// A client with its own connections; nothing is sent yet.
+    /// Creates a client with its own connection pool, without connecting yet.
     ///
     /// # Errors
-    /// If an endpoint is no URL, or the roots are no certificates.
+    /// If an endpoint is not a URL, or `ca_pem` holds no valid certificates.
     pub fn new(options: &ClientOptions) -> Result<Self, BuildError> {
         Self::build(options, None)
     }
@@ -95,13 +96,14 @@ impl Client {
         })
     }
 
-    /// The same connections for whoever this bearer token is of. Tokens end; a new one of the same person goes in like this.
+    /// Returns a client that shares the connection pool but uses this bearer token, such as one that replaces an
+    /// expired token.
     #[must_use]
     pub fn with_token(&self, token: &str) -> Self {
         self.with_credential(Credential::Token(token.to_owned()))
     }
 
-    /// The same connections with another credential.
+    /// Returns a client that shares the connection pool but uses `credential`.
     #[must_use]
     pub fn with_credential(&self, credential: Credential) -> Self {
         Self {
@@ -110,8 +112,8 @@ impl Client {
         }
     }
 
-    /// The same client for one write that may have to be repeated: sent again with the same key within a day it is done
-    /// once and answered the same. Without, every call has a key of its own. An API key that is issued is never repeated.
+    /// Returns a client for one write that may need retrying: a repeat with the same key within a day is applied once
+    /// and gets the same response. By default each write has its own key. Issuing an API key is never replayed.
     #[must_use]
     pub fn with_idempotency_key(&self, key: IdempotencyKey) -> Self {
         Self {
@@ -120,8 +122,8 @@ impl Client {
         }
     }
 
-    /// The same client, whose reads are as fresh as this; without, they are stale. Watches and what a node says of itself
-    /// do not depend on it.
+    /// Returns a client whose reads have this consistency; the default is stale. Watches and a node's own status are
+    /// unaffected.
     #[must_use]
     pub fn with_consistency(&self, consistency: Consistency) -> Self {
         Self {
@@ -130,8 +132,8 @@ impl Client {
         }
     }
 
-    /// The same client, which is refused (`too-stale`, 503) rather than answered from a state that is older, in whole
-    /// milliseconds, at least one.
+    /// Returns a client whose reads fail with `too-stale` (503) if the node's state is older than `max_age`. The age is
+    /// sent in whole milliseconds and must be at least one.
     #[must_use]
     pub fn with_max_age(&self, max_age: Duration) -> Self {
         Self {
@@ -140,7 +142,7 @@ impl Client {
         }
     }
 
-    /// The query of a read that is as fresh as the client wants.
+    /// Returns the query parameters for the client's consistency and maximum age.
     pub(super) fn read_query(&self) -> Query {
         let consistency = Some(self.consistency).filter(|consistency| *consistency != Consistency::Stale);
         let max_age = self.max_age.map(|age| format!("{}ms", age.as_millis()));
@@ -153,7 +155,7 @@ impl Client {
         self.authenticate(ClientRequest::read(path))
     }
 
-    /// A write without a body.
+    /// Builds an authenticated write request with an idempotency key and an empty body.
     pub(super) fn write_request(&self, method: Method, path: String) -> ClientRequest {
         let key = match &self.idempotency_key {
             Some(key) => key.as_str().replace('\\', "\\\\").replace('"', "\\\""),
@@ -164,7 +166,7 @@ impl Client {
         request
     }
 
-    /// A write of `body` as JSON.
+    /// Builds a write request with a JSON body.
     pub(super) fn json_request(
         &self,
         method: Method,
@@ -184,12 +186,12 @@ impl Client {
         read_json(response, RequestKind::Read).await
     }
 
-    /// Sends a write that is answered in one way.
+    /// Sends a write and parses the JSON response.
     pub(super) async fn send_write<T: DeserializeOwned>(&self, request: &ClientRequest) -> Result<T, ClientError> {
         read_json(self.transport.send(request).await?, RequestKind::Write).await
     }
 
-    /// Sends a write that others may have to agree to.
+    /// Sends a write that may need approval, which the node signals with 202.
     pub(super) async fn send_governed<T: DeserializeOwned>(
         &self,
         request: &ClientRequest,
@@ -217,7 +219,7 @@ impl Client {
 }
 
 impl ClientRequest {
-    /// What must be there for the call to change anything.
+    /// Adds the `If-Match` or `If-None-Match` header for `expected`.
     pub(super) fn with_precondition(mut self, expected: Precondition) -> Self {
         match expected {
             Precondition::Any => {}
@@ -228,7 +230,7 @@ impl ClientRequest {
         self
     }
 
-    /// Likewise, of what is tagged by revisions; 0 for nothing.
+    /// Adds `If-Match` for a resource whose entity tag is a revision. 0 means that the resource must not exist.
     pub(super) fn with_expected_revision(mut self, expected: Option<u64>) -> Self {
         self.headers
             .extend(expected.map(|revision| ("if-match", format!("\"{revision}\""))));
@@ -236,7 +238,6 @@ impl ClientRequest {
     }
 }
 
-/// What is not there is none.
 pub(super) fn not_found_as_none<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
     match result {
         Ok(found) => Ok(Some(found)),
@@ -245,7 +246,7 @@ pub(super) fn not_found_as_none<T>(result: Result<T, ClientError>) -> Result<Opt
     }
 }
 
-/// What is in a header that every answer of its kind has.
+/// Parses a response header, failing with `Unreadable` if it is missing or invalid.
 pub(super) fn required_header<T>(
     response: &Response,
     name: &str,
@@ -256,7 +257,7 @@ pub(super) fn required_header<T>(
         .ok_or_else(|| ClientError::Unreadable(format!("it has no {name}")))
 }
 
-/// The path of a namespace under a resource.
+/// Returns `/api/v1/{resource}{namespace}`, without a trailing slash for the root.
 pub(super) fn resource_path(resource: &str, namespace: &NamespacePath) -> String {
     let namespace = if namespace.is_root() { "" } else { namespace.as_str() };
     format!("/api/v1/{resource}{namespace}")

@@ -1,4 +1,4 @@
-//! Queries: the parameters that are there, encoded.
+//! A builder for URL query strings.
 
 use std::fmt::Display;
 
@@ -6,29 +6,28 @@ use reqwest::Url;
 
 use crate::listing::Paging;
 
-/// The parameters of a call.
 #[derive(Default)]
 pub(super) struct Query(Vec<(&'static str, String)>);
 
 impl Query {
-    /// With a parameter, if there is a value.
+    /// Adds a parameter if `value` is `Some`.
     pub(super) fn with(mut self, name: &'static str, value: Option<impl Display>) -> Self {
         self.0.extend(value.map(|value| (name, value.to_string())));
         self
     }
 
-    /// With a parameter that is true, if it is.
+    /// Adds `name=true` if `is_set`.
     pub(super) fn flag(self, name: &'static str, is_set: bool) -> Self {
         self.with(name, is_set.then_some(true))
     }
 
-    /// For one page of a list.
+    /// Adds the `limit` and `cursor` parameters.
     pub(super) fn page(self, paging: &Paging) -> Self {
         let Paging { limit, cursor } = paging;
         self.with("limit", limit.as_ref()).with("cursor", cursor.as_ref())
     }
 
-    /// The path with the query behind it.
+    /// Returns `path` followed by the percent-encoded query string, if there is one.
     pub(super) fn into_path(self, path: &str) -> String {
         let url = Url::parse_with_params("http://node", self.0);
         let query = url.ok().and_then(|url| url.query().map(str::to_owned));

@@ -1,4 +1,4 @@
-//! Published values: read, waited for, listed.
+//! Client methods that read, list and long-poll published values.
 
 mod formatted;
 mod views;
@@ -21,32 +21,32 @@ use crate::target::key_path;
 pub use formatted::FormattedValue;
 pub use views::RequestFilter;
 
-/// What came of waiting for a change.
+/// The result of a long poll.
 #[derive(Clone, Debug)]
 pub struct LongPollResult<T> {
-    /// Log index of the answer: wait for what comes after it.
+    /// Log index of the response. Pass it to the next long poll.
     pub index: u64,
-    /// What has changed.
+    /// The state of the polled resource.
     pub change: LongPollChange<T>,
 }
 
-/// How what was waited for has changed.
+/// How the resource of a long poll has changed.
 #[derive(Clone, Debug)]
 pub enum LongPollChange<T> {
-    /// Not at all.
+    /// Nothing changed before the wait expired.
     Unchanged,
-    /// To this.
+    /// The resource changed to this.
     Found(T),
-    /// It is not there (any more), or may not be seen.
+    /// The resource does not exist, or the caller may not read it.
     Missing,
 }
 
-/// Which keys of a namespace are listed; the default is all of its own.
+/// Selects the keys to list. The default is all of the namespace's own keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyFilter {
-    /// Only keys that begin with this.
+    /// Only keys that start with this prefix.
     pub prefix: Option<String>,
-    /// Also those of the namespaces below that the caller may read.
+    /// Include the keys of the descendant namespaces that the caller may read.
     pub recursive: bool,
 }
 
@@ -58,7 +58,7 @@ impl KeyFilter {
 }
 
 impl Client {
-    /// The live value of a key; none when there is none (or it may not be seen).
+    /// Reads the live value of a key. Returns `None` if it does not exist or the caller may not read it.
     pub async fn value(
         &self,
         namespace: &NamespacePath,
@@ -68,7 +68,7 @@ impl Client {
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
-    /// A retained version of a key; none when there is none (any more), or it has no value.
+    /// Reads a retained version of a key. Returns `None` if the version does not exist, has expired or is a deletion.
     pub async fn value_of_version(
         &self,
         namespace: &NamespacePath,
@@ -79,14 +79,14 @@ impl Client {
         not_found_as_none(self.get(query.into_path(&value_path(namespace, key))).await)
     }
 
-    /// What is said about a key beside its value; none when there never was such a key (or it may not be seen).
+    /// Reads a key's metadata. Returns `None` if the key never existed or the caller may not read it.
     pub async fn metadata(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<EntryMeta>, ClientError> {
         let path = format!("{}:meta", value_path(namespace, key));
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
-    /// Waits up to `wait` (1 ms to 60 s) until the live value of a key has changed after the log index `index`; a first
-    /// wait after index 0 is answered at once.
+    /// Long-polls for up to `wait` (1 ms to 60 s) until the key's live value has changed after the log index `index`.
+    /// With index 0 it returns immediately.
     pub async fn wait_for_value(
         &self,
         namespace: &NamespacePath,
@@ -98,7 +98,8 @@ impl Client {
             .await
     }
 
-    /// Likewise, until a key of a namespace has changed. A change answers the first page of its keys.
+    /// Long-polls like [`Self::wait_for_value`] until any key of the namespace changes, then returns the first page of
+    /// keys.
     pub async fn wait_for_keys(
         &self,
         namespace: &NamespacePath,
@@ -134,7 +135,7 @@ impl Client {
         Ok(LongPollResult { index, change })
     }
 
-    /// One page of the keys of a namespace.
+    /// Lists one page of a namespace's keys.
     pub async fn keys(
         &self,
         namespace: &NamespacePath,
@@ -145,7 +146,7 @@ impl Client {
         self.get(query.into_path(&resource_path("config", namespace))).await
     }
 
-    /// One page of the keys of a namespace with their values. A page is bounded by bytes, too.
+    /// Lists one page of a namespace's keys with their values. Pages are also limited in bytes.
     pub async fn values(
         &self,
         namespace: &NamespacePath,
@@ -157,7 +158,7 @@ impl Client {
     }
 }
 
-/// Log index that an answer has seen.
+/// Parses the `Confman-Index` header: the log index that the response reflects.
 fn response_index(response: &Response) -> Result<u64, ClientError> {
     required_header(response, INDEX_HEADER, |index| index.parse().ok())
 }

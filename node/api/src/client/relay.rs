@@ -1,4 +1,4 @@
-//! Passes somebody else's HTTP request to the nodes with this client's credential.
+//! Forwards an incoming HTTP request to the nodes with this client's credential, as a reverse proxy does.
 
 use bytes::Bytes;
 use http::{Request, Response};
@@ -9,7 +9,7 @@ use super::{Client, ClientError};
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
 
-/// The request headers that are passed on. Credentials and cookies are not.
+/// The request headers that are forwarded. Credentials and cookies are not.
 const FORWARDED_HEADERS: [&str; 5] = [
     "accept",
     "idempotency-key",
@@ -20,8 +20,8 @@ const FORWARDED_HEADERS: [&str; 5] = [
 const MEDIA_TYPES: [&str; 3] = [JSON, "application/merge-patch+json", "text/plain"];
 
 impl Client {
-    /// Sends `request`, whose path must be under `/api/v1/`, and returns the response as it streams in. A problem is a
-    /// response like any other, except 401: that is about this client's credential, and so an error.
+    /// Forwards `request`, whose path must be under `/api/v1/`, and returns the streaming response. Problems are
+    /// returned as ordinary responses, except 401: it concerns this client's credential, and so is an error.
     pub async fn relay(&self, request: &Request<Bytes>) -> Result<Response<Body>, ClientError> {
         let (uri, headers) = (request.uri(), request.headers());
         let target = uri.path_and_query().map(ToString::to_string);

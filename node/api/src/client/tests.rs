@@ -1,4 +1,4 @@
-//! Every route has a method here, and the method calls that route. The node is a socket that keeps what it is sent.
+//! Checks that every route has a client method that requests it. The node is a mock socket that records its requests.
 
 mod operator;
 mod requests;
@@ -28,11 +28,10 @@ use crate::namespaces::CreateNamespaceBody;
 use crate::publish_request::{OpenRequestBody, RollbackBody};
 use crate::routes::{Method, Port, ROUTES, Route, RouteId};
 
-/// What was sent.
 struct RecordedRequest {
     method: String,
     path: String,
-    /// Lines, in lower case.
+    /// Header lines, in lower case.
     headers: Vec<String>,
     body: String,
 }
@@ -44,12 +43,12 @@ impl RecordedRequest {
     }
 }
 
-/// A client, and what it sends. Every answer is one that no client repeats.
+/// Returns a client and a receiver of its requests. The mock responds with 418, which the client never retries.
 fn recording_client() -> (Client, Receiver<RecordedRequest>) {
     client_with_responses(|_| ("418 I'm a teapot", String::new()))
 }
 
-/// A client, and what it sends; `answer` gives the status and the body.
+/// Returns a client and a receiver of its requests. The closure supplies each response's status and body.
 fn client_with_responses(
     answer: impl Fn(&RecordedRequest) -> (&'static str, String) + Send + 'static,
 ) -> (Client, Receiver<RecordedRequest>) {
@@ -86,7 +85,7 @@ fn client_with_responses(
     (client.expect("a client"), sent)
 }
 
-/// The request in `text`, once all of it is there.
+/// Parses an HTTP request, or returns `None` while it is incomplete.
 fn parse_request(text: &str) -> Option<RecordedRequest> {
     let (head, body) = text.split_once("\r\n\r\n")?;
     let mut lines = head.lines();
@@ -112,7 +111,7 @@ fn sample_request() -> (RequestId, Digest) {
     (RequestId::parse("pr-7").expect("an id"), Digest::of(b"seen"))
 }
 
-/// Calls the method of a public route; false for any other.
+/// Calls the client method of a public route. Returns `false` for any other route.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the test fails for a route that has no arm"
@@ -226,7 +225,7 @@ fn stamp_key() -> StampKey {
     serde_json::from_str(text).expect("a key")
 }
 
-/// The pattern that a route is called at: what is there under two names has one method.
+/// Returns the pattern that the client uses for `route`. Alias routes share the method of their main route.
 fn canonical_pattern(route: &Route) -> String {
     route
         .pattern
@@ -257,7 +256,7 @@ async fn every_route_has_matching_client_method() {
         let is_called = match route.port {
             Port::Public => call_route(&client, route.id).await,
             Port::Internal => operator::call_route(&operator_client, route.id).await,
-            // Text for Prometheus, which does not log in.
+            // Prometheus scrapes this without credentials, so there is no client method.
             Port::Metrics => continue,
         };
         assert!(is_called, "{:?} has no method", route.id);

@@ -1,4 +1,5 @@
-//! One request over several endpoints: connect failures move on to the next, everything else is classified.
+//! The HTTP transport that both clients share. It sends a request to the endpoints in turn, failing over when a node is
+//! unreachable or temporarily cannot serve it, and maps every failure to a `ClientError`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,58 +16,57 @@ use super::login::Session;
 use super::{BuildError, ClientError};
 use crate::problem::{Problem, ProblemType};
 
-/// Longest wait for a TCP connection and its TLS handshake.
+/// Timeout for the TCP connection and its TLS handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// After this long without an acknowledged byte the kernel gives a connection up.
+/// The kernel drops a connection whose data stays unacknowledged for this long.
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Idle connections are closed before a restarted node would reset them.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// A problem is never larger; what answers more is not a node.
+/// Nodes never send a larger problem, so a larger error body comes from something else.
 const MAX_PROBLEM_BYTES: usize = 64 * 1024;
 
-/// Header with the log index that an answer has seen.
+/// Response header with the log index that the response reflects.
 pub(super) const INDEX_HEADER: &str = "confman-index";
 
-/// Header that tells a repeated write from a new one.
+/// Request header that distinguishes a retried write from a new one.
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// Media type of most bodies.
 pub(super) const JSON: &str = "application/json";
 
-/// Whether a call that was sent and not answered may have changed something.
+/// Whether a request that got no response may have changed something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RequestKind {
-    /// Reads may be repeated elsewhere.
+    /// Safe to retry on another endpoint.
     Read,
-    /// The fate of a write that was sent is unknown.
+    /// Has an unknown outcome if the response is lost.
     Write,
 }
 
-/// How long an answer may take.
+/// How the client's timeout applies to a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TimeoutMode {
-    /// As long as any.
+    /// The timeout covers the whole response.
     Standard,
-    /// So much longer, since it waits for something.
+    /// The timeout is extended by this wait.
     LongPoll(Duration),
-    /// Its beginning as long as any; the rest comes when it comes.
+    /// The timeout covers only the response headers; the body may take any time.
     Stream,
 }
 
-/// A request before an endpoint is chosen.
+/// A request that is not yet bound to an endpoint.
 pub(super) struct ClientRequest {
     pub(super) kind: RequestKind,
     pub(super) timeout_mode: TimeoutMode,
-    /// What is an answer and no problem, beside what is successful.
+    /// Selects the error statuses that are returned as responses instead of as errors.
     pub(super) is_expected: fn(&Response) -> bool,
     pub(super) method: Method,
     /// Path and query.
     pub(super) path: String,
     pub(super) headers: Vec<(&'static str, String)>,
-    /// Of the body.
+    /// The `Content-Type` of the body.
     pub(super) media_type: &'static str,
     pub(super) body: Option<Vec<u8>>,
-    /// Signs each attempt.
+    /// Signs each attempt, if the credential is a Kubernetes login.
     pub(super) session: Option<Session>,
 }
 
@@ -99,7 +99,7 @@ impl ClientRequest {
         }
     }
 
-    /// What a login proof covers of this call when it is sent to `url`.
+    /// Returns the parts of this request that a login signature covers when it is sent to `url`.
     fn signed_head(&self, url: &Url) -> RequestHead {
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
         RequestHead::new(self.method.as_str(), format!("{}{query}", url.path()), |wanted| {
@@ -117,7 +117,7 @@ impl ClientRequest {
 pub(super) struct Transport {
     http: reqwest::Client,
     endpoints: Arc<[Url]>,
-    /// Index of the endpoint that answered last; tried first.
+    /// Index of the endpoint that last responded, which is tried first.
     preferred: Arc<AtomicUsize>,
     timeout: Duration,
 }
@@ -159,7 +159,7 @@ impl Transport {
         })
     }
 
-    /// The same pool, restricted to one endpoint.
+    /// Returns a transport that shares the connection pool but uses only `endpoint`.
     pub(super) fn for_endpoint(&self, endpoint: &str) -> Result<Self, BuildError> {
         Ok(Self {
             endpoints: Arc::from([parse_endpoint(endpoint)?]),
@@ -172,7 +172,7 @@ impl Transport {
         self.endpoints.first().map(Url::to_string).unwrap_or_default()
     }
 
-    /// Sends `call`, and once more with a new login if a node refuses the current one: such a refusal changes nothing.
+    /// Sends the request. If a node rejects the login, which changes nothing, retries once with a new login.
     pub(super) async fn send(&self, request: &ClientRequest) -> Result<Response, ClientError> {
         let result = self.send_to_any(request).await;
         if let (Err(error), Some(session)) = (&result, &request.session)
@@ -183,7 +183,8 @@ impl Transport {
         result
     }
 
-    /// The first answer that is no reason to ask another endpoint.
+    /// Tries each endpoint, starting with the preferred one, until one succeeds or fails in a way that failover cannot
+    /// fix.
     async fn send_to_any(&self, request: &ClientRequest) -> Result<Response, ClientError> {
         let first = self.preferred.load(Ordering::Relaxed);
         let mut last_error = ClientError::Unreachable("no endpoint".to_owned());
@@ -244,7 +245,7 @@ impl Transport {
     }
 }
 
-/// Reads a JSON body; a body that breaks off leaves the outcome of a write unknown.
+/// Reads a JSON body. If it is truncated or malformed, the outcome of a write is unknown.
 pub(super) async fn read_json<T: serde::de::DeserializeOwned>(
     response: Response,
     kind: RequestKind,
@@ -256,18 +257,16 @@ pub(super) async fn read_json<T: serde::de::DeserializeOwned>(
     })
 }
 
-/// Reads a body of text; one that breaks off is like one of JSON.
 pub(super) async fn read_text(response: Response, kind: RequestKind) -> Result<String, ClientError> {
     response.text().await.map_err(|error| classify_error(&error, kind))
 }
 
-/// Reads a body as it is; one that breaks off is like one of JSON.
 pub(super) async fn read_bytes(response: Response, kind: RequestKind) -> Result<Vec<u8>, ClientError> {
     let bytes = response.bytes().await.map_err(|error| classify_error(&error, kind))?;
     Ok(bytes.to_vec())
 }
 
-/// TLS with the given roots (PEM) and, where given, a client certificate (PEM chain and key).
+/// Builds a TLS configuration from PEM root certificates and an optional PEM client certificate chain and key.
 pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>) -> Result<ClientConfig, BuildError> {
     let mut roots = RootCertStore::empty();
     for certificate in ca_pem
@@ -316,7 +315,8 @@ fn parse_endpoint(endpoint: &str) -> Result<Url, BuildError> {
     }
 }
 
-/// Another endpoint may do better: this one was not reached, or knows no leader.
+/// Returns `true` if another endpoint may succeed: this one is unreachable, leaderless, overloaded, rate-limited or
+/// stale.
 fn should_fail_over(error: &ClientError) -> bool {
     match error {
         ClientError::Unreachable(_) => true,
@@ -353,7 +353,8 @@ async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
         Ok(_) | Err(_) => None,
     };
     let Some(mut problem) = parsed else {
-        // Not one of ours: a proxy in between, perhaps. A gateway may have passed the request on.
+        // Not a Confman problem, so probably from a proxy. After a 502 or 504 the request may still have reached a
+        // node.
         return match status.as_u16() {
             502 | 504 => lost_response_error(kind, format!("a gateway answered {status}")),
             _ => ClientError::Problem(Box::new(problem_from_status(status))),

@@ -1,4 +1,4 @@
-//! Watching from a client: each change once and in order, over as many connections as it takes.
+//! The client side of a watch. It delivers each change once and in order, reconnecting and resuming as needed.
 
 use std::time::Duration;
 
@@ -19,47 +19,46 @@ use super::transport::{ClientRequest, TimeoutMode, Transport};
 use super::{Client, ClientError};
 
 const LAST_EVENT_ID: &str = "last-event-id";
-/// A stream that is silent for so many heartbeats is dead.
+/// A stream that misses this many heartbeats is considered dead.
 const MAX_MISSED_HEARTBEATS: u32 = 3;
-/// Pause before the first try to connect again, where the node has said nothing else; doubled from try to try.
+/// Delay before the first reconnection, unless the node has sent its own. It doubles with each attempt.
 const INITIAL_RECONNECT_DELAY: Duration = Duration::from_millis(200);
-/// Longest pause.
 const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
-/// What to watch.
+/// The scope and starting point of a watch.
 #[derive(Clone, Debug)]
 pub struct WatchOptions {
-    /// The namespace.
+    /// The namespace to watch.
     pub namespace: NamespacePath,
-    /// Whether those below it count.
+    /// Whether to include descendant namespaces.
     pub recursive: bool,
-    /// About what.
+    /// The kinds of change to receive. Empty means values only.
     pub kinds: Vec<ChangeKind>,
-    /// Whether to get the values that went live.
+    /// Whether events include the published values.
     pub values: bool,
-    /// `Confman-Index` of a listing, or the id of an event: go on after it. None: from now on.
+    /// Resume after this position: a listing's `Confman-Index`, or an event ID. `None` starts now.
     pub from: Option<String>,
 }
 
-/// What a watch gives.
+/// An item that a [`Watch`] yields.
 #[derive(Debug)]
 pub enum WatchEvent {
-    /// Everything up to this index is older than what follows. Said once.
+    /// The watch is established, and later events are newer than this log index. Yielded only once.
     Ready(u64),
-    /// A change, with its id.
+    /// A change, with its event ID.
     Change(String, Box<ChangeView>),
-    /// Changes may have been missed: list again, with `consistency=index=INDEX`. What follows is newer.
+    /// Changes may have been missed: list again with `consistency=index=INDEX`. Later events are newer than that index.
     Reset(ResetView),
 }
 
-/// A watch. It connects when [`Watch::next`] is called first, and again whenever it has to.
+/// A stream of changes. It connects on the first call of [`Watch::next`], and reconnects automatically.
 pub struct Watch {
     transport: Transport,
-    /// What opens the stream, but for where it goes on.
+    /// The request that opens the stream. `Last-Event-ID` is replaced on each connection.
     request: ClientRequest,
-    /// Id of the last event that was given out.
+    /// ID of the last event received.
     last_id: Option<String>,
-    /// Said once that it is ready.
+    /// Whether `Ready` or `Reset` was yielded, so that a reconnection does not repeat `Ready`.
     is_ready: bool,
     events: EventDecoder,
     /// Connection attempts since the last event.
@@ -89,7 +88,7 @@ impl Client {
 }
 
 impl Watch {
-    /// A watch of what `call` asks for, from behind the event `from` on.
+    /// Creates a watch that sends `request` and resumes after the event `from`.
     pub(super) fn new(transport: Transport, mut request: ClientRequest, from: Option<String>) -> Self {
         request.timeout_mode = TimeoutMode::Stream;
         request.headers.push(("accept", EVENT_STREAM.to_owned()));
@@ -103,13 +102,13 @@ impl Watch {
         }
     }
 
-    /// Id of the last event that was given out: another watch may go on `from` it.
+    /// Returns the ID of the last event received, which another watch can use as `from`.
     pub fn last_id(&self) -> Option<&str> {
         self.last_id.as_deref()
     }
 
-    /// What comes next. Waits as long as it takes, also for a node that answers; an error is final: the caller may not
-    /// watch this (any more), or what was asked for is not valid.
+    /// Waits indefinitely for the next event, reconnecting until a node responds. An error is final: the caller may not
+    /// watch the namespace, or the options are invalid.
     pub async fn next(&mut self) -> Result<WatchEvent, ClientError> {
         loop {
             while let Some(event) = self.events.next().await {
@@ -122,7 +121,7 @@ impl Watch {
         }
     }
 
-    /// What `event` means for the caller; nothing for what only the connection is about.
+    /// Decodes `event` for the caller. Returns `None` for events that only concern the connection.
     fn handle_event(&mut self, event: Event) -> Result<Option<WatchEvent>, ClientError> {
         let decoded = if event.name == READY {
             let ReadyView { index } = parse_event(&event)?;
@@ -134,13 +133,13 @@ impl Watch {
         } else if event.name == CLOSED {
             let ClosedView { reason } = parse_event(&event)?;
             match reason {
-                // The next connection says why, if it does not work.
+                // Reconnect in every case: if the cause persists, the next connection fails with the reason.
                 ClosedReason::AccessLost
                 | ClosedReason::Unauthorized
                 | ClosedReason::Stopping
                 | ClosedReason::Failed => {
                     self.events.disconnect();
-                    // It works, and would end the next one as soon.
+                    // Force a delay, because the node may close the next connection just as quickly.
                     self.attempts = self.attempts.max(1);
                 }
             }
@@ -149,7 +148,7 @@ impl Watch {
             let id = event.id.clone().unwrap_or_default();
             Some(WatchEvent::Change(id, Box::new(parse_event(&event)?)))
         } else {
-            // Of a newer node: not asked for, so not missed.
+            // An event type from a newer node. It was not requested, so ignoring it loses nothing.
             None
         };
         if event.id.is_some() {
@@ -183,7 +182,8 @@ fn parse_event<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, Cli
     serde_json::from_str(&event.data).map_err(unreadable)
 }
 
-/// The body, until it ends, breaks or falls silent. Heartbeats are comments, which the decoder drops, so the timeout is here.
+/// Streams the body until it ends, fails or goes idle. The idle timeout is here because the decoder drops heartbeat
+/// comments.
 fn chunks(response: Response) -> impl Stream<Item = Bytes> {
     futures::stream::unfold(response, |mut response| async {
         let idle_timeout = limits::HEARTBEAT.duration() * MAX_MISSED_HEARTBEATS;

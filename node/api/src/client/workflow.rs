@@ -1,4 +1,4 @@
-//! Publish requests: opened and decided.
+//! Client methods that submit and decide publish requests, and parse configuration files into change sets.
 
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
@@ -12,7 +12,7 @@ use crate::parse::ParsedView;
 use crate::publish_request::{DecisionBody, OpenRequestBody, PublishRequestView};
 
 impl Client {
-    /// Asks for a change of a key: of a value in the body, of a draft, a deletion or a rollback.
+    /// Submits a publish request for one key: a new value, its draft, a deletion or a rollback.
     pub async fn open_request(&self, body: &OpenRequestBody) -> Result<PublishRequestView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/publish-requests".to_owned(), body)?;
         self.send_write(&request).await
@@ -44,7 +44,7 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// Agrees to a request whose content has this digest; the last approval that is needed may publish it.
+    /// Approves a request whose content has this digest. The last required approval may publish it.
     pub async fn approve(
         &self,
         id: &RequestId,
@@ -54,7 +54,7 @@ impl Client {
         self.decide(id, "approve", Some(digest), comment).await
     }
 
-    /// Publishes an approved request whose content has this digest, where a publisher does that.
+    /// Publishes an approved request whose content has this digest, under `workflow.publish: manual`.
     pub async fn publish(
         &self,
         id: &RequestId,
@@ -74,7 +74,7 @@ impl Client {
         self.decide(id, "undo", Some(digest), comment).await
     }
 
-    /// Says no to a request: to whatever its content is, or only if that has this digest.
+    /// Rejects a request. With a `digest`, only if its content has that digest.
     pub async fn reject(
         &self,
         id: &RequestId,
@@ -84,7 +84,7 @@ impl Client {
         self.decide(id, "reject", digest, comment).await
     }
 
-    /// Takes a request back: whatever its content is, or only if that has this digest.
+    /// Withdraws a request. With a `digest`, only if its content has that digest.
     pub async fn withdraw(
         &self,
         id: &RequestId,

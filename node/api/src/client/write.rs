@@ -1,4 +1,4 @@
-//! Direct writes of values, drafts, and the way back to an earlier version.
+//! Client methods for direct writes, key metadata, drafts and rollbacks.
 
 use confman_core::entry::EntryMeta;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -13,30 +13,30 @@ use crate::draft::DraftWrittenView;
 use crate::publish_request::{PublishRequestView, RollbackBody};
 use crate::target::{META, key_path, suffixed_path};
 
-/// A value to be written.
+/// A value to write, which determines the request's media type.
 #[derive(Clone, Debug)]
 pub enum NewValue {
-    /// Any JSON, as it is written.
+    /// Any JSON, sent verbatim.
     Json(Box<RawValue>),
-    /// Text.
+    /// A UTF-8 string.
     Text(String),
-    /// Bytes.
+    /// Arbitrary bytes.
     Binary(Vec<u8>),
-    /// The address of a secret, like `vault://payments/stripe#key`.
+    /// A reference to an external secret, such as `vault://payments/stripe#key`.
     SecretRef(String),
 }
 
-/// What came of a rollback.
+/// The result of a rollback.
 #[derive(Clone, Debug)]
 pub enum RollbackResult {
     /// The old value is live again.
     Live(WrittenView),
-    /// Others decide this request.
+    /// The rollback awaits approval as this publish request.
     Pending(Box<PublishRequestView>),
 }
 
 impl Client {
-    /// Writes a key directly, where its namespace does not require approval.
+    /// Writes a key directly. Fails if its namespace requires approval.
     pub async fn write_value(
         &self,
         namespace: &NamespacePath,
@@ -48,7 +48,7 @@ impl Client {
         self.send_write(&request.with_precondition(expected)).await
     }
 
-    /// Deletes a key directly, where its namespace does not require approval.
+    /// Deletes a key directly. Fails if its namespace requires approval.
     pub async fn delete_value(
         &self,
         namespace: &NamespacePath,
@@ -59,7 +59,7 @@ impl Client {
         self.send_write(&request.with_precondition(expected)).await
     }
 
-    /// Changes what is said about a key beside its value; what clears `final` or a pin waits for others.
+    /// Updates a key's metadata. Clearing `final` or a pin awaits approval.
     pub async fn update_metadata(
         &self,
         namespace: &NamespacePath,
@@ -83,7 +83,7 @@ impl Client {
         self.send_write(&request.with_precondition(expected)).await
     }
 
-    /// Throws the draft of a key away.
+    /// Deletes the draft of a key.
     pub async fn delete_draft(
         &self,
         namespace: &NamespacePath,
@@ -97,7 +97,7 @@ impl Client {
             .map(drop)
     }
 
-    /// Goes back to an earlier version of a key: at once, or by a request where the namespace says so.
+    /// Rolls a key back to an earlier version: immediately, or through a publish request if the namespace requires it.
     pub async fn roll_back(
         &self,
         namespace: &NamespacePath,

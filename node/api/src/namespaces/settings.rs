@@ -1,66 +1,69 @@
-//! Shapes of what is set at a namespace, for the description of the interface: the types themselves are those of the rules.
+//! `OpenAPI` schemas of the namespace settings. They mirror the real types, which are in `confman-core`.
 
 use std::collections::BTreeMap;
 
 use utoipa::ToSchema;
 
-/// What an admin sets at a namespace.
+/// The settings of a namespace, which its admins control.
 #[derive(ToSchema)]
 #[schema(as = NamespaceSettings, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct NamespaceSettingsSchema {
-    /// At most 128 bytes.
+    /// Human-readable name: at most 128 bytes.
     display_name: Option<String>,
-    /// At most 2 KiB.
+    /// Free-form description: at most 2 KiB.
     description: Option<String>,
-    /// At most 64, of 63 and 256 bytes.
+    /// Labels: at most 64, with names of up to 63 bytes and values of up to 256 bytes.
     #[schema(required = false)]
     labels: BTreeMap<String, String>,
-    /// Who is told what happens here, at most 16.
+    /// Webhooks that receive the namespace's events: at most 16.
     #[schema(required = false)]
     webhooks: Vec<WebhookTargetSchema>,
-    /// What holds here.
+    /// The namespace's roles, workflow, schema, inheritance, retention and freeze.
     governance: GovernanceSchema,
 }
 
-/// What holds at a namespace. What loosens it waits until other admins agree.
+/// The rules of a namespace: roles, workflow, schema, inheritance, retention and freeze. Loosening them needs the
+/// approval of other admins.
 #[derive(ToSchema)]
 #[schema(as = Governance, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct GovernanceSchema {
     /// Contact of the owning team, at most 256 bytes.
     owner: Option<String>,
-    /// Whether roles, schemas and values of the ancestors hold here too. Their workflow always does.
+    /// Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
     #[schema(required = false, default = true)]
     inherit: bool,
-    /// Who holds which role.
+    /// Role assignments.
     #[schema(required = false)]
     roles: RolesSchema,
-    /// What a change needs; without it as much as the ancestors ask for.
+    /// Approval rules for changes. Default: inherited from the ancestors.
     workflow: Option<WorkflowSchema>,
-    /// What values must look like, beside what the ancestors ask for.
+    /// JSON Schema that validates the values, in addition to the ancestors' schemas.
     schema: Option<SchemaBindingSchema>,
-    /// How long superseded versions stay; without it as in the nearest ancestor that says, else for ever.
+    /// Retention of old versions. Default: that of the nearest ancestor that sets one, else keep all.
     history_retention: Option<HistoryRetentionSchema>,
-    /// Of a namespace that an object declares: whether it is deleted with the object, once nothing is in it.
+    /// For a namespace that a `ConfigNamespace` object manages: whether it is deleted with the object, provided that it
+    /// is empty.
     #[schema(required = false)]
     goes_with_object: bool,
-    /// When nothing is published here or below.
+    /// A period during which nothing is published in the namespace or its descendants.
     freeze: Option<FreezeSchema>,
 }
 
-/// A change freeze: approved requests wait, direct writes are refused, and undo still works. Lifting it early needs approval.
+/// A change freeze: approved requests wait, direct writes are rejected, and undo still works. Lifting it early needs
+/// approval.
 #[derive(ToSchema)]
 #[schema(as = Freeze)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct FreezeSchema {
-    /// When it starts. Default: now.
+    /// Start of the freeze. Default: now.
     #[schema(format = DateTime)]
     from: Option<String>,
-    /// When it ends. Default: when it is lifted.
+    /// End of the freeze. Default: when it is lifted.
     #[schema(format = DateTime)]
     until: Option<String>,
-    /// Why, at most 256 bytes.
+    /// Reason for the freeze: at most 256 bytes.
     reason: Option<String>,
 }
 
@@ -69,46 +72,47 @@ pub struct FreezeSchema {
 #[schema(as = Roles)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct RolesSchema {
-    /// Read published values.
+    /// Subjects that can read published values.
     #[schema(required = false)]
     viewer: Vec<String>,
-    /// Also draft and ask for changes.
+    /// Subjects that can also write drafts and submit changes.
     #[schema(required = false)]
     editor: Vec<String>,
-    /// Also approve, reject, publish and roll back.
+    /// Subjects that can also approve, reject, publish and roll back.
     #[schema(required = false)]
     publisher: Vec<String>,
-    /// Also change what holds here, and delete the namespace.
+    /// Subjects that can also change the namespace's governance, and delete the namespace.
     #[schema(required = false)]
     admin: Vec<String>,
 }
 
-/// What must happen before a change is published.
+/// The approval rules that a change must satisfy before it is published.
 #[derive(ToSchema)]
 #[schema(as = Workflow, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WorkflowSchema {
-    /// False lets publishers write directly.
+    /// Whether changes need approval. If false, publishers can write directly.
     #[schema(required = false, default = true)]
     require_approval: bool,
     /// How many other people must approve, 1 to 16.
     #[schema(required = false, default = 1, minimum = 1, maximum = 16)]
     min_approvers: u8,
-    /// Who publishes what is approved: `automatic` (the last approval does) or `manual` (a publisher does).
+    /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a publisher).
     #[schema(example = "manual")]
     publish: Option<String>,
-    /// How a rollback is done: `instant` (a publisher does it at once) or `reviewed` (by a publish request).
+    /// How a rollback works: `instant` (a publisher does it directly) or `reviewed` (through a publish request).
     #[schema(example = "reviewed")]
     rollback: Option<String>,
-    /// Where people may ask and review; without it where the namespace is managed from.
+    /// The channels through which requests can be submitted and reviewed. Default: the one through which the namespace
+    /// is managed.
     channels: Option<ChannelsSchema>,
-    /// Most keys that one request may change; 1 forbids change sets.
+    /// Maximum number of keys that one request may change; 1 forbids change sets.
     #[schema(minimum = 1)]
     max_keys_per_request: Option<u16>,
-    /// What a warning about a change does: `warn` (default; it is shown) or `deny` (the change is refused).
+    /// The effect of a warning about a change: `warn` (the default) shows it, and `deny` rejects the change.
     #[schema(example = "deny")]
     warnings: Option<String>,
-    /// The undo window of a request that names none. Default: inherited, else no undo.
+    /// The undo window of a request that does not set one. Default: inherited, else no undo.
     #[schema(pattern = "^([0-9]+[dhms])+$", example = "1h")]
     default_undo_window: Option<String>,
     /// The longest undo window; `0s` forbids undo. Default: inherited, else `7d`, which is also the limit.
@@ -119,18 +123,18 @@ pub struct WorkflowSchema {
     protect_inherited: Option<bool>,
 }
 
-/// Where people may ask and review; at least one is open.
+/// The channels through which requests can be submitted and reviewed. At least one must be enabled.
 #[derive(ToSchema)]
 #[schema(as = Channels)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct ChannelsSchema {
-    /// By objects in Kubernetes.
+    /// Allows submitting and reviewing through Kubernetes objects.
     kubernetes: bool,
-    /// By this interface.
+    /// Allows submitting and reviewing through this HTTP API.
     http: bool,
 }
 
-/// A schema, in one of two ways.
+/// A namespace's JSON Schema: either `inline`, or a reference to a `stored` one.
 #[derive(ToSchema)]
 #[schema(as = SchemaBinding, rename_all = "camelCase")]
 pub enum SchemaBindingSchema {
@@ -145,48 +149,49 @@ pub enum SchemaBindingSchema {
 #[schema(as = SchemaReference)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct SchemaReferenceSchema {
-    /// Its path behind `/api/v1/schemas`.
+    /// Path of the schema under `/api/v1/schemas`.
     path: String,
-    /// 1, 2, 3 …
+    /// Revision of the schema, counted from 1.
     revision: u64,
 }
 
-/// A superseded version is dropped when it is over both limits.
+/// Retention of old versions. A version is deleted only when it exceeds both limits.
 #[derive(ToSchema)]
 #[schema(as = HistoryRetention)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct HistoryRetentionSchema {
-    /// Versions of a key that stay at least, 2 or more.
+    /// Minimum number of versions to keep per key: 2 or more.
     #[schema(minimum = 2)]
     versions: u32,
-    /// Days that a version stays at least.
+    /// Minimum number of days to keep a version.
     days: u32,
 }
 
-/// Where events of a namespace are sent.
+/// A webhook that receives the events of a namespace.
 #[derive(ToSchema)]
 #[schema(as = WebhookTarget)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WebhookTargetSchema {
-    /// Unique in its namespace.
+    /// Name of the webhook, unique in the namespace.
     name: String,
-    /// `https` only; `{secret}` in it stands for the token in the secret.
+    /// An `https` URL. `{secret}` in it is replaced by the token from the secret file.
     url: String,
-    /// `generic` (default), `slack` or `teams`.
+    /// Payload format: `generic` (default), `slack` or `teams`.
     #[schema(required = false, example = "generic")]
     format: String,
-    /// `submitted`, `approved`, `rejected`, `published`, `rolledBack` and `rotationDue`; none for all.
+    /// Event types to send: `submitted`, `approved`, `rejected`, `published`, `rolledBack` and `rotationDue`. Default:
+    /// all.
     #[schema(required = false)]
     events: Vec<String>,
-    /// Name of the file with the secret.
+    /// Name of the secret file in each node's `--webhook-secrets-dir`.
     secret: String,
-    /// Whether events of the namespaces below are sent too.
+    /// Whether to also send the events of descendant namespaces.
     #[schema(required = false)]
     recursive: bool,
-    /// Further headers of the messages, at most 16.
+    /// Extra HTTP headers: at most 16.
     #[schema(required = false)]
     headers: BTreeMap<String, String>,
-    /// Whether messages about requests show old and new values; secrets never show. Default: true in a cluster created at cluster
-    /// version 3, false in an upgraded one.
+    /// Whether messages about requests include old and new values; secrets are never included. Default: true in a
+    /// cluster created at cluster version 3, false in an upgraded one.
     values: Option<bool>,
 }

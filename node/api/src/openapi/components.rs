@@ -1,4 +1,4 @@
-//! The bodies that the description names.
+//! The `components` section of the `OpenAPI` document: body schemas, problem responses and security schemes.
 
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
@@ -44,7 +44,7 @@ use crate::watch::{
 use crate::webhook::{WebhookStatusView, WebhooksView};
 use crate::whoami::{CredentialKind, HealthView, RoleView, WhoamiView};
 
-#[expect(clippy::too_many_lines, reason = "a list")]
+#[expect(clippy::too_many_lines, reason = "a flat list of schemas")]
 pub(super) fn components() -> ComponentsBuilder {
     ComponentsBuilder::new()
         .schema_from::<ConfigValueView>()

@@ -1,28 +1,28 @@
-//! Which request headers mean something to each route.
+//! Describes the precondition headers and the response headers of each route for the `OpenAPI` document.
 
 use crate::routes::operation::IDEMPOTENCY_HEADERS;
 use crate::routes::{Route, RouteId};
 
-/// What `If-Match` is compared with, where it is.
+/// Returns the name and description of `If-Match`, if the route supports it.
 pub(super) fn if_match(route: &Route) -> Option<(&'static str, &'static str)> {
     let about = if route.id == RouteId::WriteConfig {
-        "digest in quotes that the live value must have"
+        "write only if the live value has this digest, in quotes"
     } else {
-        "what is there must have this entity tag"
+        "write only if the resource has this entity tag"
     };
     route.is_conditional().then_some(("If-Match", about))
 }
 
-/// `If-None-Match` of a write, where there is one: not to replace what somebody else has just made.
+/// Returns the name and description of `If-None-Match`, if the route supports create-only writes.
 pub(super) fn if_none_match(route: &Route) -> Option<(&'static str, &'static str)> {
     let creates = matches!(
         route.id,
         RouteId::WriteConfig | RouteId::WriteDraft | RouteId::WriteNamespace | RouteId::WriteSchema
     );
-    creates.then_some(("If-None-Match", "`*`: only if there is nothing yet"))
+    creates.then_some(("If-None-Match", "`*`: write only if the resource does not exist yet"))
 }
 
-/// Headers of the answer where the route succeeds, and what they say.
+/// Returns the names and descriptions of the headers in the route's successful response.
 pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> {
     use RouteId as Id;
     let is_one_of = |ids: &[RouteId]| ids.contains(&route.id);
@@ -34,34 +34,38 @@ pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static 
         || is_one_of(&[Id::ReadSchema, Id::WriteSchema]);
     let has_location = is_one_of(&[Id::OpenPublishRequest, Id::CreateNamespace, Id::IssueKey]);
     let headers = [
-        (reads, "Confman-Index", "log index that the answer has seen at least"),
+        (
+            reads,
+            "Confman-Index",
+            "the response reflects the log at least up to this index",
+        ),
         (
             writes,
             "Confman-Index",
-            "log index of the write: what to read with consistency=index=N",
+            "log index of the write; pass it as consistency=index=N to read your own write",
         ),
         (
             reads,
             "Confman-Age-Ms",
-            "how long ago this was known to be the newest state",
+            "milliseconds since the node last knew that its state was current",
         ),
         (values || has_etag, "ETag", "entity tag, for If-Match and If-None-Match"),
         (
             values || route.id == Id::WriteConfig,
             "Confman-Version",
-            "of a key: number of the version",
+            "for a key: the version number",
         ),
         (
             route.id == Id::ReadConfig,
             "Confman-Rotation-Due",
-            "of a key: since when its value should have been replaced",
+            "for a key: the time since which its value is due for rotation",
         ),
         (
             values,
             "Confman-Deprecated",
-            "of a deprecated key: what to use instead, percent-encoded where it is not ASCII",
+            "for a deprecated key: what to use instead, with non-ASCII characters percent-encoded",
         ),
-        (has_location, "Location", "path of what was made"),
+        (has_location, "Location", "path of the created resource"),
     ];
     headers
         .into_iter()

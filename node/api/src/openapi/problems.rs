@@ -1,4 +1,5 @@
-//! Which problems each route may answer with, from its row in the table: what it takes, who may call it, what it does.
+//! Derives the problem responses of each route for the `OpenAPI` document, from its parameters, access level and
+//! method.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +9,13 @@ use utoipa::openapi::{ContentBuilder, ObjectBuilder, Ref, Response, ResponseBuil
 use crate::problem::{PROBLEM_JSON, ProblemType};
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
-/// Of every route: its parameters are checked, its time is bounded, and a node may fail.
+/// Any route can reject a parameter, time out or fail internally.
 const COMMON_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidParameter,
     ProblemType::RequestTimeout,
     ProblemType::HeaderTooLarge,
     ProblemType::Internal,
 ];
-/// Of a route that is not open to anyone.
 const AUTHENTICATION_PROBLEMS: &[ProblemType] = &[
     ProblemType::Unauthorized,
     ProblemType::Forbidden,
@@ -23,15 +23,14 @@ const AUTHENTICATION_PROBLEMS: &[ProblemType] = &[
     ProblemType::IssuerUnavailable,
     ProblemType::Overloaded,
 ];
-/// Of a route whose path names something.
+/// For routes with a path parameter.
 const PATH_PROBLEMS: &[ProblemType] = &[ProblemType::InvalidPath, ProblemType::NotFound];
-/// Of a read that may wait until it is fresh enough.
+/// For reads that may wait until the node's state is recent enough.
 const CONSISTENCY_PROBLEMS: &[ProblemType] = &[ProblemType::NoLeader, ProblemType::TooStale];
-/// Of a read with several representations.
+/// For reads with several representations.
 const NEGOTIATION_PROBLEMS: &[ProblemType] = &[ProblemType::NotAcceptable];
-/// Of a read that names how old its answer may be.
 const MAX_AGE_PROBLEMS: &[ProblemType] = &[ProblemType::TooStale];
-/// Of a write: its body is checked, the rules may refuse it, and the cluster may be unable to do it.
+/// A write can have an invalid body, be rejected by the rules, or fail because the cluster cannot commit it.
 const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidBody,
     ProblemType::SelfApproval,
@@ -52,7 +51,7 @@ const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::StorageFull,
 ];
 
-/// Every type that `route` may answer with, in the order of the table of types.
+/// Returns every problem type that `route` can respond with, in declaration order.
 pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let writes = match route.method {
         Method::Get => false,
@@ -66,7 +65,7 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
         (route.pattern.contains('{'), PATH_PROBLEMS),
         (takes("consistency") || watches, CONSISTENCY_PROBLEMS),
         (takes("maxAge"), MAX_AGE_PROBLEMS),
-        // What the caller may not read is not there, the root included.
+        // Anything that the caller may not read is reported as not found, even the root.
         (
             route.access == Access::Known && !writes && takes("consistency"),
             &[ProblemType::NotFound],
@@ -93,7 +92,6 @@ fn is_negotiated(route: &Route) -> bool {
         .any(|prefix| route.pattern.starts_with(prefix))
 }
 
-/// The types that `route` may answer with, by status.
 fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     let mut by_status: BTreeMap<u16, Vec<ProblemType>> = BTreeMap::new();
     for kind in problem_types(route) {
@@ -102,20 +100,19 @@ fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     by_status
 }
 
-/// One response for each status of the problems of `route`, by its name in [`components`].
+/// Returns a reference to one of the [`components`] for each error status of `route`.
 pub(super) fn responses(route: &Route) -> impl Iterator<Item = (String, Ref)> {
     let named = |(status, types): (u16, Vec<_>)| (status.to_string(), Ref::from_response_name(component_name(&types)));
     by_status(route).into_iter().map(named)
 }
 
-/// Every response that some route of the public port refers to.
+/// Returns every problem response that a route of the public port refers to.
 pub(super) fn components() -> BTreeMap<String, Response> {
     let public = ROUTES.iter().filter(|route| route.port == Port::Public);
     let types = public.flat_map(|route| by_status(route).into_values());
     types.map(|types| (component_name(&types), response(&types))).collect()
 }
 
-/// The names of the types, joined.
 fn component_name(types: &[ProblemType]) -> String {
     let names: Vec<_> = types.iter().map(|kind| kind.name()).collect();
     names.join(".")
@@ -144,7 +141,7 @@ mod tests {
     #[test]
     fn every_problem_type_is_listed_by_some_route() {
         let listed: Vec<_> = ROUTES.iter().flat_map(problem_types).collect();
-        // The answer to a call that has no route.
+        // Only returned for requests that match no route.
         let no_route = ProblemType::MethodNotAllowed;
         for kind in ProblemType::ALL.iter().filter(|kind| **kind != no_route) {
             assert!(listed.contains(kind), "{} is listed at no route", kind.name());

@@ -1,4 +1,4 @@
-//! What each route answers.
+//! Builds the `responses` section of each route in the `OpenAPI` document.
 
 use utoipa::openapi::{
     ContentBuilder, HeaderBuilder, ObjectBuilder, Response, ResponseBuilder, ResponsesBuilder, Type,
@@ -15,7 +15,10 @@ fn success(success: Success) -> (&'static str, Response) {
         Success::Json(about, schemas) => ("200", json(about, schemas)),
         Success::Listing(about, schemas) => ("200", listing(about, schemas)),
         Success::Created(about, schema) => ("201", json(about, &[schema])),
-        Success::NoContent => ("204", ResponseBuilder::new().description("it is gone").build()),
+        Success::NoContent => (
+            "204",
+            ResponseBuilder::new().description("the resource is deleted").build(),
+        ),
         Success::ValueOrPage => ("200", value_or_page()),
         Success::ViewOrValue => ("200", view_or_value()),
         Success::Audit => ("200", audit()),
@@ -31,19 +34,19 @@ pub(super) fn responses(route: &Route) -> utoipa::openapi::Responses {
         responses = responses.response("202", json(about, &[schema]));
     }
     if route.query.iter().any(|parameter| parameter.name == "wait") {
-        let unchanged = "it still has the entity tag in If-None-Match, or nothing has changed within `wait`";
+        let unchanged = "the entity tag still matches If-None-Match, or nothing changed within `wait`";
         responses = responses.response("304", ResponseBuilder::new().description(unchanged).build());
     }
     for (status, response) in problems::responses(route) {
         responses = responses.response(status, response);
     }
     if route.id == RouteId::Ready {
-        responses = responses.response("503", json("it should not be sent requests", &["HealthView"]));
+        responses = responses.response("503", json("the node is not ready", &["HealthView"]));
     }
     responses.build()
 }
 
-/// `response` with the headers that `route` puts into it.
+/// Adds the response headers of `route` to `response`.
 fn with_headers(mut response: Response, route: &Route) -> Response {
     for (name, about) in headers::response_headers(route) {
         let text = ObjectBuilder::new().schema_type(Type::String);
@@ -68,7 +71,7 @@ fn listing(about: &str, schemas: &[&str]) -> Response {
         .build()
 }
 
-/// What a path under `/config` names: the value of a key in four representations, or a namespace's keys.
+/// The response under `/config`: a key's value in one of four representations, or a page of a namespace's keys.
 fn value_or_page() -> Response {
     ResponseBuilder::new()
         .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
@@ -80,10 +83,10 @@ fn value_or_page() -> Response {
         .build()
 }
 
-/// What a path under `/effective` names: all values of a namespace, or one.
+/// The response under `/effective`: all values of a namespace, or one.
 fn view_or_value() -> Response {
     ResponseBuilder::new()
-        .description("a page of values with their origins, all of them as text, or one value")
+        .description("a page of values with their origins, all values as a text file, or one value")
         .content("application/json", one_of(&["EffectivePage", "EffectiveValueView"]))
         .content("application/yaml", any_content())
         .content("text/x-dotenv", text_content())
@@ -95,23 +98,23 @@ fn view_or_value() -> Response {
 
 fn audit() -> Response {
     ResponseBuilder::new()
-        .description("a page of events, or an export as lines of JSON")
+        .description("a page of events, or an export as JSON lines")
         .content("application/json", schema_ref("AuditPage"))
         .content("application/yaml", schema_ref("AuditPage"))
         .content("application/x-ndjson", text_content())
         .build()
 }
 
-/// Server-sent events, each with one line of JSON.
+/// The response of a watch: server-sent events, each with one line of JSON.
 fn event_stream() -> Response {
     let about = "events: `ready` first; `values`, `workflow` and `governance`; `reset`; `closed` last; a comment as \
                  heartbeat";
     let text = |about: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(about));
     let names = ["ready", "values", "workflow", "governance", "reset", "closed"];
-    let data = "one line of JSON: ReadyView, ChangeView (of values, workflow and governance), ResetView or ClosedView";
+    let data = "one line of JSON: ReadyView, ChangeView (for values, workflow and governance), ResetView or ClosedView";
     let event = ObjectBuilder::new()
-        .property("event", text("what it is").enum_values(Some(names)))
-        .property("id", text("place in the log: what to send as Last-Event-ID"))
+        .property("event", text("the event type").enum_values(Some(names)))
+        .property("id", text("log position; send it as Last-Event-ID to resume"))
         .property("retry", ObjectBuilder::new().schema_type(Type::Integer))
         .property("data", text(data).content_media_type("application/json"))
         .required("data");

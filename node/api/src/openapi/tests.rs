@@ -1,4 +1,4 @@
-//! The generated document against the committed one, and against the types that it describes.
+//! Checks the generated `OpenAPI` document against the committed one, and against the types that it describes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use confman_core::namespace::{
 use confman_core::principal::Principal;
 use serde_json::{Value, json};
 
-/// Everything that can be set. Names that people choose are ones that stand for something anyway.
+/// Settings with every field set. Free-form map keys reuse existing field names, so that they add none of their own.
 fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     let webhook = json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}, "values": true});
     NamespaceSettings {
@@ -53,7 +53,7 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     }
 }
 
-/// Names of the members in `value`, and of what schemas call `properties`.
+/// Collects the field names in `value`, or with `in_schemas` the names under each `properties`.
 fn collect_field_names(value: &Value, in_schemas: bool, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(object) => {
@@ -116,7 +116,7 @@ fn every_schema_and_response_reference_resolves() {
     }
 }
 
-/// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` writes it again.
+/// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` regenerates the document.
 #[test]
 fn committed_document_matches_generated() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");

@@ -2,12 +2,12 @@
 
 /// Names of request headers, each with its description.
 pub(crate) type Headers = &'static [(&'static str, &'static str)];
-/// Names of schemas: exactly one of them applies. Empty for any JSON.
+/// Schema names, exactly one of which applies. Empty means any JSON.
 pub(crate) type Schemas = &'static [&'static str];
 /// Description and schema of a 202 response.
 type AcceptedResponse = Option<(&'static str, &'static str)>;
 
-/// What a route takes and returns.
+/// The request headers, body and responses of a route.
 pub(crate) struct Operation {
     /// Request headers, except the preconditions of writes.
     pub(crate) headers: Headers,
@@ -26,7 +26,6 @@ impl Operation {
     };
 }
 
-/// A request body.
 #[derive(Clone, Copy)]
 pub(crate) enum Body {
     None,
@@ -39,11 +38,12 @@ pub(crate) enum Body {
     File,
 }
 
-/// A successful response; the status is 200 unless the name says otherwise.
+/// A successful response, with its description and schemas. The status is 200, except for `Created` and `NoContent`.
 #[derive(Clone, Copy)]
 pub(crate) enum Success {
     Json(&'static str, Schemas),
-    /// A listing of the first schema, in JSON or YAML. The others are what else the path can name, in JSON only.
+    /// A listing of the first schema, in JSON or YAML. The other schemas are for other targets of the path, in JSON
+    /// only.
     Listing(&'static str, Schemas),
     Created(&'static str, &'static str),
     NoContent,
@@ -53,23 +53,23 @@ pub(crate) enum Success {
     Events,
 }
 
-pub(super) const PENDING_REQUEST: AcceptedResponse = Some(("the request that others decide", "PublishRequestView"));
+pub(super) const PENDING_REQUEST: AcceptedResponse = Some(("the request that awaits approval", "PublishRequestView"));
 pub(super) const PENDING_GOVERNANCE: AcceptedResponse =
-    Some(("it loosens governance, so others decide", "PendingView"));
+    Some(("the change loosens governance, and awaits approval", "PendingView"));
 
 pub(crate) const IDEMPOTENCY_HEADERS: Headers = &[(
     "Idempotency-Key",
-    "names this write: sent again within a day, it is done once and answered the same",
+    "identifies this write: a retry with the same key within a day is applied once and gets the same response",
 )];
 pub(super) const VALUE_HEADERS: Headers = &[
     (
         "Accept",
-        "application/json (default) or application/yaml; of a key also text/plain or application/octet-stream. A listing \
+        "application/json (default) or application/yaml; for a key also text/plain or application/octet-stream. A listing \
          is JSON unless YAML is preferred",
     ),
     (
         "If-None-Match",
-        "digest in quotes: 304 while the live value still has it",
+        "a digest in quotes: returns 304 if the live value still has it",
     ),
 ];
 pub(super) const LISTING_HEADERS: Headers = &[(
@@ -79,17 +79,17 @@ pub(super) const LISTING_HEADERS: Headers = &[(
 pub(super) const VIEW_HEADERS: Headers = &[
     (
         "Accept",
-        "application/json (default) or application/yaml; of a namespace also text/x-dotenv or \
-         text/x-java-properties; of a key also text/plain or application/octet-stream",
+        "application/json (default) or application/yaml; for a namespace also text/x-dotenv or \
+         text/x-java-properties; for a key also text/plain or application/octet-stream",
     ),
     (
         "If-None-Match",
-        "entity tag of the last answer: 304 while it still holds",
+        "entity tag of the last response: returns 304 if it still matches",
     ),
 ];
 pub(super) const AUDIT_HEADERS: Headers = &[(
     "Accept",
     "application/json (default) or application/yaml: a page; application/x-ndjson or application/jsonl: an export \
-     of the whole chain, oldest first, with stubs for what is not shown",
+     of the whole chain, oldest first, with stubs for hidden events",
 )];
-pub(super) const WATCH_HEADERS: Headers = &[("Last-Event-ID", "id of the last event that was seen: go on after it")];
+pub(super) const WATCH_HEADERS: Headers = &[("Last-Event-ID", "ID of the last event received: resumes after it")];

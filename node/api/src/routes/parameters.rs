@@ -1,11 +1,11 @@
-//! What the routes take in their query.
+//! The query parameters of each route. The node rejects any other, and the `OpenAPI` document shows these descriptions.
 
 /// A query parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parameter {
-    /// Name.
+    /// The name in the query string.
     pub name: &'static str,
-    /// Accepted values.
+    /// Description of the accepted values, for the `OpenAPI` document.
     pub about: &'static str,
 }
 
@@ -16,25 +16,25 @@ const CONSISTENCY: Parameter = Parameter {
 };
 const MAX_AGE: Parameter = Parameter {
     name: "maxAge",
-    about: "500ms or 5s: refuse to answer from a state that is older",
+    about: "a duration such as 500ms or 5s: fails if the node's state is older",
 };
 const LIMIT: Parameter = Parameter {
     name: "limit",
-    about: "items on a page",
+    about: "maximum number of items per page",
 };
 const CURSOR: Parameter = Parameter {
     name: "cursor",
-    about: "nextCursor of the page before, with otherwise the same query",
+    about: "nextCursor of the previous page; the rest of the query must be unchanged",
 };
 const WAIT: Parameter = Parameter {
     name: "wait",
-    about: "1ms to 60s, with index: answer as soon as something has changed after it; 304 if nothing has",
+    about: "long poll of 1ms to 60s: responds as soon as something changes after index, or with 304 on timeout",
 };
 const INDEX: Parameter = Parameter {
     name: "index",
-    about: "with wait: Confman-Index of the last answer",
+    about: "with wait: Confman-Index of the last response",
 };
-/// For keys: `version`. For namespaces: the rest.
+/// `version` applies to keys; the filters and paging apply to namespaces.
 pub(super) const READ_CONFIG: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
@@ -42,19 +42,19 @@ pub(super) const READ_CONFIG: &[Parameter] = &[
     INDEX,
     Parameter {
         name: "version",
-        about: "of a key: a retained version instead of the live one",
+        about: "for a key: a retained version instead of the live one",
     },
     Parameter {
         name: "prefix",
-        about: "of a namespace: only keys that begin with it",
+        about: "for a namespace: only keys with this prefix",
     },
     Parameter {
         name: "recursive",
-        about: "of a namespace: true to include the namespaces below it",
+        about: "for a namespace: true to include its descendants",
     },
     Parameter {
         name: "values",
-        about: "of a namespace: true to include the values",
+        about: "for a namespace: true to include the values",
     },
     LIMIT,
     CURSOR,
@@ -108,21 +108,21 @@ pub(super) const READ_VIEW: &[Parameter] = &[
     CURSOR,
     Parameter {
         name: "dialect",
-        about: "of text/x-dotenv: sh (default), docker (also for kustomize) or node",
+        about: "for text/x-dotenv: sh (default), docker (also for kustomize) or node",
     },
     Parameter {
         name: "partial",
-        about: "of text/x-dotenv: true to leave out the keys that cannot be rendered, each with a comment, instead of 406",
+        about: "for text/x-dotenv: true to replace each key that cannot be rendered by a comment, instead of 406",
     },
 ];
 pub(super) const VERIFY_AUDIT: &[Parameter] = &[CONSISTENCY, MAX_AGE, CURSOR];
 pub(super) const WRITE_VALUE: &[Parameter] = &[Parameter {
     name: "type",
-    about: "secret-ref: the body, as text/plain, is the address of a secret",
+    about: "secret-ref: the body, as text/plain, is a reference to an external secret",
 }];
 pub(super) const DRY_RUN: &[Parameter] = &[Parameter {
     name: "dryRun",
-    about: "of `:schema`: true only reports what the schema would break",
+    about: "for `:schema`: true reports the violations that the schema would cause, and changes nothing",
 }];
 pub(super) const SUBMIT: &[Parameter] = &[Parameter {
     name: "dryRun",
@@ -131,7 +131,7 @@ pub(super) const SUBMIT: &[Parameter] = &[Parameter {
 pub(super) const PARSE: &[Parameter] = &[
     Parameter {
         name: "fileName",
-        about: "name of the file, which tells its format",
+        about: "name of the file, which determines its format",
     },
     Parameter {
         name: "format",
@@ -143,7 +143,7 @@ pub(super) const PARSE: &[Parameter] = &[
     },
     Parameter {
         name: "document",
-        about: "the documents to merge, from 1, such as 1,3",
+        about: "numbers of the documents to merge, starting at 1, such as 1,3",
     },
     Parameter {
         name: "key",
@@ -163,15 +163,15 @@ pub(super) const PARSE: &[Parameter] = &[
     },
     Parameter {
         name: "duplicates",
-        about: "first or last: which value of a repeated name counts",
+        about: "first or last: which value to keep when a name is repeated",
     },
     Parameter {
         name: "numbers",
-        about: "text or number: what 1.10 is",
+        about: "text or number: how to read ambiguous numbers such as 1.10",
     },
     Parameter {
         name: "booleans",
-        about: "text or boolean: what yes and off are in YAML",
+        about: "text or boolean: how to read yes, no, on and off in YAML",
     },
     Parameter {
         name: "quotes",
@@ -185,11 +185,11 @@ pub(super) const PARSE: &[Parameter] = &[
 pub(super) const WATCH: &[Parameter] = &[
     Parameter {
         name: "recursive",
-        about: "true to include the namespaces below it",
+        about: "true to include descendant namespaces",
     },
     Parameter {
         name: "from",
-        about: "log index, or id of an event: begin after it; the header Last-Event-ID wins. Without: from now on",
+        about: "log index or event ID to start after; the Last-Event-ID header takes precedence. Default: now",
     },
     Parameter {
         name: "types",
@@ -197,7 +197,7 @@ pub(super) const WATCH: &[Parameter] = &[
     },
     Parameter {
         name: "values",
-        about: "true to include the values that went live",
+        about: "true to include the published values",
     },
 ];
 pub(super) const READ_SCHEMA: &[Parameter] = &[
@@ -205,26 +205,26 @@ pub(super) const READ_SCHEMA: &[Parameter] = &[
     MAX_AGE,
     Parameter {
         name: "revision",
-        about: "a revision instead of the last one",
+        about: "the revision to read; by default the latest",
     },
 ];
-/// For `KEY:diff`: `from` and `to`. For keys: the rest.
+/// `from` and `to` apply to `KEY:diff`; `values` and paging apply to keys.
 pub(super) const READ_HISTORY: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     Parameter {
         name: "values",
-        about: "of a key: true to include the values; those of sensitive versions never are",
+        about: "for a key: true to include the values, except those of sensitive versions",
     },
     LIMIT,
     CURSOR,
     Parameter {
         name: "from",
-        about: "of KEY:diff: the earlier version, 0 for no value; by default the one before",
+        about: "for KEY:diff: the older version, 0 for no value; by default the previous one",
     },
     Parameter {
         name: "to",
-        about: "of KEY:diff: the later version; by default the live one",
+        about: "for KEY:diff: the newer version; by default the live one",
     },
 ];
 pub(super) const LIST_REQUESTS: &[Parameter] = &[
@@ -232,7 +232,7 @@ pub(super) const LIST_REQUESTS: &[Parameter] = &[
     MAX_AGE,
     Parameter {
         name: "namespace",
-        about: "only those of this namespace and the ones below it",
+        about: "only requests in this namespace and its descendants",
     },
     Parameter {
         name: "state",
@@ -240,11 +240,11 @@ pub(super) const LIST_REQUESTS: &[Parameter] = &[
     },
     Parameter {
         name: "submitter",
-        about: "only those that this principal asked for, such as user:ada",
+        about: "only requests submitted by this principal, such as user:ada",
     },
     Parameter {
         name: "waiting-for",
-        about: "me: only those that the caller can approve, or publish, now",
+        about: "me: only requests that the caller can approve or publish now",
     },
     LIMIT,
     CURSOR,
@@ -256,20 +256,20 @@ pub(super) const BY_STATE: &[Parameter] = &[
     },
     Parameter {
         name: "after",
-        about: "next of the page before",
+        about: "the next field of the previous page",
     },
     LIMIT,
 ];
 const NAMESPACE: Parameter = Parameter {
     name: "namespace",
-    about: "its path",
+    about: "path of the namespace",
 };
 pub(super) const NAMESPACE_STATUS: &[Parameter] = &[NAMESPACE];
 pub(super) const BY_OBJECT: &[Parameter] = &[
     NAMESPACE,
     Parameter {
         name: "object",
-        about: "also what this object has claimed: its Kubernetes namespace, a slash, its name",
+        about: "also the namespaces that this object has claimed, given as KUBERNETES_NAMESPACE/NAME",
     },
 ];
 pub(super) const PROJECTION: &[Parameter] = &[
@@ -280,14 +280,14 @@ pub(super) const PROJECTION: &[Parameter] = &[
     },
     Parameter {
         name: "effective",
-        about: "true to include what the namespace inherits",
+        about: "true to include inherited values",
     },
 ];
 pub(super) const PUBLICATIONS: &[Parameter] = &[
     NAMESPACE,
     Parameter {
         name: "effective",
-        about: "true to include what the namespace inherits",
+        about: "true to include inherited values",
     },
     Parameter {
         name: "after",
@@ -304,5 +304,5 @@ pub(super) const PUBLICATIONS: &[Parameter] = &[
 ];
 pub(super) const READY: &[Parameter] = &[Parameter {
     name: "level",
-    about: "local (default) or linearizable: with a quorum",
+    about: "local (default), or linearizable to also require a quorum",
 }];

@@ -1,4 +1,4 @@
-//! Who acts, as the person behind the login, and how that is known.
+//! Builds the `Caller` of a command from a stamp or an HTTP login, and checks that its channel is open.
 
 use std::collections::BTreeSet;
 
@@ -12,38 +12,37 @@ use crate::state::StateView;
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage, check_stamped_user};
 
-/// One acting person or machine.
+/// The person or machine that issued a command.
 #[derive(Clone)]
 pub(crate) struct Caller {
-    /// Under the name of the person, where the login is an alias of one.
+    /// The caller after alias resolution: if the login is an alias, this names the person behind it.
     pub(crate) actor: Actor,
-    /// As they logged in.
+    /// The principal as it logged in, before alias resolution.
     pub(crate) login: Principal,
-    /// Where they act.
     pub(crate) channel: Channel,
-    /// The key that signed for them, where they act by a stamp.
+    /// The key that signed the caller's stamp; `None` over HTTP.
     pub(crate) stamp_key_id: Option<String>,
 }
 
 impl Caller {
-    /// The caller's name.
+    /// The principal after alias resolution.
     pub(crate) fn principal(&self) -> &Principal {
         &self.actor.principal
     }
 
-    /// True if they count as a person.
+    /// Returns whether `identity` counts the caller as a person rather than a machine.
     pub(crate) fn is_person(&self, identity: &Identity) -> bool {
         identity.check_person(&self.login, &self.actor.groups).is_ok()
     }
 
-    /// Every name that they act under.
+    /// The resolved principal and the login, which differ if the login is an alias.
     pub(crate) fn names(&self) -> BTreeSet<Principal> {
         [self.actor.principal.clone(), self.login.clone()].into()
     }
 }
 
 impl<V: StateView> Context<'_, V> {
-    /// The user of a stamp that `key_id` signed. Verify the stamp first.
+    /// Builds the caller from the user of a stamp signed by `key_id`. The stamp must already be verified.
     pub(crate) fn stamped_caller(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
         check_stamped_user(user, self.cluster()?.version)?;
         let actor = user.actor();
@@ -55,7 +54,8 @@ impl<V: StateView> Context<'_, V> {
         })
     }
 
-    /// A caller that the proposer has authenticated, about to write at `namespace`.
+    /// Builds the caller from an actor that the proposing node authenticated. An API key must allow writes to
+    /// `namespace`.
     pub(crate) fn authenticated_caller(&self, actor: &Actor, namespace: &NamespacePath) -> ApplyResult<Caller, V> {
         let identity = &self.cluster()?.identity;
         if actor.principal.kind == PrincipalKind::ApiKey {
@@ -69,8 +69,8 @@ impl<V: StateView> Context<'_, V> {
         })
     }
 
-    /// A key that the cluster keeps may have ended since the proposer looked. One that it does not keep is known to the
-    /// nodes by a file.
+    /// Checks an API key again, since it may have expired or been revoked after authentication. Keys that are not in
+    /// the state come from the nodes' key file, and pass.
     fn check_api_key(&self, principal: &Principal, namespace: &NamespacePath) -> ApplyResult<(), V> {
         let Some(key) = self.view.api_key(&principal.name).map_err(ApplyError::Storage)? else {
             return Ok(());
@@ -90,9 +90,10 @@ impl<V: StateView> Context<'_, V> {
     }
 }
 
-/// Refuses a channel that the namespace has closed; where nothing is said about channels, the caller's is open if
-/// `by_default`: people ask and review from where the namespace is managed, and what takes effect at once may come from
-/// anywhere.
+/// Rejects a caller whose channel is closed in the namespace.
+///
+/// `open_by_default` applies if no workflow sets `channels`: requests and reviews then use the channel that manages the
+/// namespace, while changes that take effect immediately may use either.
 pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default: bool) -> Result<(), Rejection> {
     let configured = effective_workflow(iter_lineage(lineage)).channels;
     let is_open = configured.map_or(open_by_default, |channels| channels.are_open_to(caller.channel));
@@ -111,7 +112,8 @@ pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default:
     })
 }
 
-/// True if a namespace with this lineage is managed from where `caller` acts.
+/// Returns whether the caller's channel may manage the namespace. HTTP may only while no `ConfigNamespace` object
+/// claims it.
 pub(crate) fn is_managed_from(lineage: &Lineage, caller: &Caller) -> bool {
     let has_object = lineage.first().is_some_and(|nearest| nearest.claim.is_some());
     match caller.channel {

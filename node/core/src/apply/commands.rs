@@ -1,4 +1,4 @@
-//! Dispatch to the commands, one file each.
+//! Dispatches each `Command` to its handler. Every handler has its own file.
 
 mod access;
 mod cluster;

@@ -1,4 +1,4 @@
-//! What every command works with: the state, its place in the log, the time, and the stamps it may trust.
+//! The `Context` that every command handler receives, and the lookups and checks that the handlers share.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,9 +20,9 @@ use crate::state::StateView;
 /// Longest name of a Kubernetes object in bytes (RFC 1123 subdomain).
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
-/// Why a command ends early.
+/// Why a command handler returned early.
 pub(crate) enum ApplyError<E> {
-    /// The rules say no.
+    /// A governance rule rejected the command.
     Rejected(Rejection),
     /// The state could not be read; the node must stop.
     Storage(E),
@@ -34,28 +34,28 @@ impl<E> From<Rejection> for ApplyError<E> {
     }
 }
 
-/// One entry being applied.
+/// The inputs for applying one log entry.
 pub(crate) struct Context<'a, V: StateView> {
     /// The state before this entry.
     pub(crate) view: &'a V,
     /// Term and index of this entry.
     pub(crate) position: LogPosition,
-    /// The proposal's time, or the last event's if that is later: time never runs back.
+    /// The proposal's time, or the last audit event's if that is later, so that time never goes backwards.
     pub(crate) time: Timestamp,
-    /// Trace of the call that caused it.
+    /// Trace ID of the HTTP request that caused this entry.
     pub(crate) trace_id: Option<String>,
-    /// Where the audit chain ends.
+    /// The end of the audit chain before this entry.
     pub(crate) audit_head: AuditHead,
-    /// Nothing will be committed.
+    /// True if the changes will be discarded.
     pub(crate) is_dry_run: bool,
-    /// The cluster record; none before bootstrap.
+    /// `None` before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
 }
 
 /// A namespace and its existing ancestors, nearest first, ending with `/`.
 pub(crate) type Lineage = [Arc<ConfigNamespace>];
 
-/// The usual answer of a step of a command.
+/// The result of a command handler or one of its helpers.
 pub(crate) type ApplyResult<T, V> = Result<T, ApplyError<<V as StateView>::Error>>;
 
 impl<'a, V: StateView> Context<'a, V> {
@@ -72,17 +72,15 @@ impl<'a, V: StateView> Context<'a, V> {
         })
     }
 
-    /// The cluster record, if there is one.
     pub(crate) fn cluster_if_initialised(&self) -> Option<&ClusterRecord> {
         self.cluster.as_deref()
     }
 
-    /// The cluster record.
+    /// The cluster record, or `ClusterNotInitialised` before bootstrap.
     pub(crate) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
         self.cluster_if_initialised().ok_or(Rejection::ClusterNotInitialised)
     }
 
-    /// One namespace, if it exists.
     pub(crate) fn namespace(&self, path: &NamespacePath) -> ApplyResult<Option<Arc<ConfigNamespace>>, V> {
         self.view.namespace(path).map_err(ApplyError::Storage)
     }
@@ -96,7 +94,7 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(lineage)
     }
 
-    /// The lineage of `path`, which must exist.
+    /// Like `lineage`, but fails with `NamespaceNotFound` unless `path` itself exists.
     pub(crate) fn existing_lineage(&self, path: &NamespacePath) -> ApplyResult<Vec<Arc<ConfigNamespace>>, V> {
         let lineage = self.lineage(path)?;
         if lineage.first().is_some_and(|nearest| nearest.path == *path) {
@@ -107,12 +105,12 @@ impl<'a, V: StateView> Context<'a, V> {
         })?
     }
 
-    /// One key, if it ever had a version.
+    /// The key's entry, or `None` if it never had a version.
     pub(crate) fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<ConfigEntry>, V> {
         self.view.entry(namespace, key).map_err(ApplyError::Storage)
     }
 
-    /// The same of a key whose live version has the number `live`, 0 for none.
+    /// Like `entry`, but needs only one lookup because the caller knows the `live` version number (0 for none).
     pub(crate) fn entry_with_live_version(
         &self,
         namespace: &NamespacePath,
@@ -123,7 +121,7 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(described.or_else(|| (live > 0).then(|| ConfigEntry::plain(namespace, key, live))))
     }
 
-    /// One key, if there is more to say of it than which version is live.
+    /// The key's entry, or `None` if it records nothing beyond the live version number.
     pub(crate) fn described_entry(
         &self,
         namespace: &NamespacePath,
@@ -132,25 +130,25 @@ impl<'a, V: StateView> Context<'a, V> {
         self.view.described_entry(namespace, key).map_err(ApplyError::Storage)
     }
 
-    /// The live version of a key.
+    /// The key's live version without its value, or `None` if the key is deleted or never existed.
     pub(crate) fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<VersionHead>, V> {
         self.view.live_head(namespace, key).map_err(ApplyError::Storage)
     }
 
-    /// Number of the last version of a key, a deletion counted; 0 before the first. Unlike the live one it never comes back.
+    /// The key's last version number, counting deletions; 0 before the first. Unlike the live number, it never repeats.
     pub(crate) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<u64, V> {
         let entry = self.entry(namespace, key)?;
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
-    /// One publish request.
+    /// Loads a publish request, or fails with `RequestNotFound`.
     pub(crate) fn request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
         let request = self.view.request(id).map_err(ApplyError::Storage)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
     }
 
-    /// Verifies that a key of this cluster signed `stamp`, that the key has not ended, and that the stamp speaks of this
-    /// cluster. What else the statement binds is for the command to compare.
+    /// Verifies that an unexpired key of this cluster signed `stamp`, and that the stamp names this cluster. The caller
+    /// must check the statement's other fields.
     pub(crate) fn verify_stamp<S: Statement>(
         &self,
         stamp: &Signed<S>,
@@ -177,7 +175,7 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 }
 
-/// Refuses what the roles of `actor` in the first namespace of `lineage` do not allow; `at` is for the message.
+/// Checks that `actor` may perform `action` in the first namespace of `lineage`. `path` is only used in the rejection.
 pub(crate) fn authorize(
     actor: &Actor,
     action: Action,
@@ -194,13 +192,13 @@ pub(crate) fn authorize(
     })
 }
 
-/// The groups of `actor` that give the right to `action`: records keep these and no others.
+/// The groups of `actor` that allow `action`. Audit events record only these groups.
 pub(crate) fn granting_groups(actor: &Actor, action: Action, lineage: &Lineage) -> BTreeSet<Principal> {
     let grants = |group: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*group).clone()), action);
     actor.groups.iter().filter(grants).cloned().collect()
 }
 
-/// Refuses a stamped user whose names would not be read back as written, or that has too many groups.
+/// Rejects a stamped user with too many groups, or with a name that does not round-trip through its text form.
 pub(crate) fn check_stamped_user(user: &StampedUser, cluster_version: u16) -> Result<(), Rejection> {
     let (given, limit) = (user.groups.len(), StampedUser::max_groups(cluster_version));
     if given > limit {
@@ -217,7 +215,7 @@ pub(crate) fn check_stamped_user(user: &StampedUser, cluster_version: u16) -> Re
     Ok(())
 }
 
-/// Refuses what can be no name in Kubernetes, and could not be told apart from another on disk.
+/// Rejects a name that Kubernetes would not accept and that would be ambiguous in a storage key.
 pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejection> {
     let is_allowed_byte = |byte: u8| byte.is_ascii_graphic() && byte != b'/';
     if (1..=MAX_KUBERNETES_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed_byte) {
@@ -227,7 +225,7 @@ pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejec
     Err(invalid_field(field, detail))
 }
 
-/// Refuses a stamp that was made for something else.
+/// Rejects a stamp whose `stamped` field differs from the `actual` value, meaning that it was made for something else.
 pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
     what: &str,
     stamped: &T,
@@ -244,12 +242,10 @@ pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
     Err(invalid_stamp(detail))
 }
 
-/// A stamp that does not hold.
 pub(crate) fn invalid_stamp(detail: String) -> Rejection {
     Rejection::InvalidStamp { detail }
 }
 
-/// A field that breaks a limit.
 pub(crate) fn invalid_field(field: &str, detail: impl Into<String>) -> Rejection {
     Rejection::InvalidField {
         field: field.to_owned(),
@@ -257,7 +253,7 @@ pub(crate) fn invalid_field(field: &str, detail: impl Into<String>) -> Rejection
     }
 }
 
-/// Refuses a text that is too long.
+/// Rejects text longer than `limit` bytes.
 pub(crate) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Result<(), Rejection> {
     match text.map(str::len) {
         Some(actual) if actual > limit => Err(invalid_field(
@@ -268,14 +264,14 @@ pub(crate) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Res
     }
 }
 
-/// The full path of a key names a key or a config namespace, never both.
+/// Rejects a key whose full path is already a config namespace. A path names one or the other, never both.
 pub(crate) fn check_key_is_not_namespace<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
 ) -> ApplyResult<(), V> {
     let full = namespace.join(key);
-    // A key with upper case or a leading underscore is no path, so it clashes with none.
+    // A key with upper-case letters or a leading underscore is not a valid path, so it cannot collide.
     let Ok(path) = NamespacePath::parse(&full) else {
         return Ok(());
     };
@@ -285,12 +281,10 @@ pub(crate) fn check_key_is_not_namespace<V: StateView>(
     }
 }
 
-/// Digest of the live value, where there is one.
 pub(crate) fn live_digest(live: Option<&VersionHead>) -> Option<Digest> {
     live.and_then(|version| version.digest)
 }
 
-/// A digest that was given must be the one there is.
 pub(crate) fn check_digest_matches(expected: Digest, given: Digest) -> Result<(), Rejection> {
     if expected == given {
         return Ok(());
@@ -298,7 +292,7 @@ pub(crate) fn check_digest_matches(expected: Digest, given: Digest) -> Result<()
     Err(Rejection::DigestMismatch { expected, given })
 }
 
-/// A version that is still there.
+/// Loads a version, or fails with `VersionNotFound` if it never existed or retention has dropped it.
 pub(crate) fn retained_version<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
@@ -315,7 +309,8 @@ pub(crate) fn retained_version<V: StateView>(
     })?)
 }
 
-/// The id of a request that no object names: unique, since no two begin in one log entry.
+/// Derives the ID of a request without a Kubernetes object from the log index. It is unique, since an entry opens at
+/// most one request.
 pub(crate) fn new_request_id<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
     RequestId::parse(&format!("pr-{}", context.position.index)).map_err(|error| invalid_field("id", error.to_string()))
 }

@@ -1,4 +1,5 @@
-//! Changes to roles, policies, identity and stamp keys: their limits, what needs approval, and how it takes effect.
+//! Changes to roles, policies, identity and stamp keys: their validation, which of them need approval, and how they
+//! take effect.
 
 pub(super) mod base;
 pub(super) mod change;

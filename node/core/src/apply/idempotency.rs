@@ -1,4 +1,4 @@
-//! Repeats of a call: the first answer again, and nothing twice.
+//! Makes writes with an `Idempotency-Key` safe to retry: a retry gets the stored outcome and changes nothing.
 
 use std::collections::BTreeSet;
 
@@ -11,10 +11,10 @@ use crate::state::{Change, StateView};
 use super::StateUpdate;
 use super::context::{ApplyError, ApplyResult, Context};
 
-/// Most ended records that one entry forgets; each entry adds at most one.
+/// Maximum expired records that one log entry deletes. Each entry adds at most one, so cleanup keeps up.
 const MAX_PRUNED_RECORDS: usize = 4;
 
-/// The answer to the same call before; none if this is the first.
+/// Returns the stored outcome if `proposal` retries an earlier write. Fails if its key was used for a different write.
 pub(crate) fn replay<V: StateView>(
     context: &Context<'_, V>,
     proposal: &Proposal,
@@ -32,7 +32,7 @@ pub(crate) fn replay<V: StateView>(
     }
 }
 
-/// Remembers what came of a call that carries a key, and forgets a few that are too old to be repeated.
+/// Adds the idempotency record of an accepted write to `update`, and prunes a few expired records.
 pub(crate) fn record_outcome<V: StateView>(
     context: &Context<'_, V>,
     proposal: &Proposal,
@@ -43,7 +43,7 @@ pub(crate) fn record_outcome<V: StateView>(
     };
     let expired = context.view.ended_idempotency(context.time, MAX_PRUNED_RECORDS);
     let expired = expired.map_err(ApplyError::Storage)?.into_iter();
-    // The earlier record of this key goes in any case: its end would take the new one with it.
+    // Always delete this key's earlier record, or pruning it later would delete the new one too.
     let earlier = context.view.idempotency(idempotency.key).map_err(ApplyError::Storage)?;
     let obsolete: BTreeSet<_> = expired
         .chain(earlier.map(|record| (record.ends_at, record.key)))

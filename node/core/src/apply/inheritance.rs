@@ -14,7 +14,8 @@ use crate::verdict::Verdict;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// The effect of `edit` on the first namespace of `lineage`, with what the leader found out about other spellings.
+/// The effect of `edit` on the first namespace of `lineage`, including the descendants that the leader found by parsing
+/// values. `None` before cluster version 3.
 pub(crate) fn effect_of<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -44,7 +45,7 @@ fn compute_effect<V: StateView>(
     Ok(Some(effect))
 }
 
-/// The same for a write without a request. None in the common case that nothing depends on it.
+/// Like `effect_of`, for a write without a request. `None` in the common case that nothing depends on the effect.
 pub(crate) fn effect_of_write<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -69,7 +70,8 @@ pub(crate) fn effect_of_request<V: StateView>(
     compute_effect(context, verdict, || request.effect(context.view, lineage))
 }
 
-/// Whether a refusal may name `view`. One for a stamped user goes into an object's status, which other people can read.
+/// Returns whether a rejection may reveal the path of `view`. Never for a stamped user, whose rejection goes into an
+/// object's status, which other people can read.
 fn may_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     caller.is_some_and(|caller| {
         caller.channel == Channel::Http
@@ -77,7 +79,7 @@ fn may_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     })
 }
 
-/// How a refusal for `caller` refers to the descendant `view`.
+/// The path of the descendant `view` for a rejection message, or a placeholder if `caller` may not see it.
 pub(crate) fn display_name(view: &ViewEffect, caller: Option<&Caller>) -> String {
     if may_reveal_path(view, caller) {
         view.path().to_string()
@@ -86,7 +88,7 @@ pub(crate) fn display_name(view: &ViewEffect, caller: Option<&Caller>) -> String
     }
 }
 
-/// Why `effect` is a governance change, if it is one.
+/// If `effect` lets a final key override a descendant's value, returns the explanation that admins must approve it.
 pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) -> Option<String> {
     let mut descendants = effect.descendants().iter();
     let view = descendants.find(|view| effect.overridden().contains(view.path()))?;
@@ -96,8 +98,9 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
     ))
 }
 
-/// True if an instant rollback to `version` needs a request after all. It may only bring back what the protected namespaces that
-/// it changes have had approved, which an inherited value or a version with too few approvals is not.
+/// Returns whether an instant rollback to `version` needs a request after all. A rollback may only restore what the
+/// protected namespaces that it changes have approved, which excludes inherited values and versions with too few
+/// approvals.
 pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
     let reveals = |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
     let own = effect.own();
@@ -111,7 +114,7 @@ pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster:
         || effect.protected(cluster).any(needs_review)
 }
 
-/// Refuses a write without a request whose `effect` needs one.
+/// Rejects a direct write whose `effect` on descendants needs approval.
 pub(crate) fn check_needs_no_review<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
@@ -139,7 +142,7 @@ pub(crate) fn is_frozen<V: StateView>(context: &Context<'_, V>, effect: Option<&
     Ok(effect.is_some_and(|effect| effect.freeze(cluster, context.time).is_some()))
 }
 
-/// Refuses `effect` while a protected namespace that it changes is frozen.
+/// Rejects `effect` while a protected namespace that it changes is frozen.
 pub(crate) fn check_not_frozen<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,

@@ -1,4 +1,4 @@
-//! Collects the changes of one command and chains its audit events to the ones before.
+//! Collects the row changes, audit events and webhook deliveries of one command, and extends the audit hash chain.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,10 +18,11 @@ use super::StateUpdate;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// Most rows that one log entry adds to descendants' audit views. Beyond it each lists only the first keys of a change set.
+/// Maximum rows that one log entry adds to descendants' audit views. Beyond it, each view lists only the first keys of
+/// a change set.
 const MAX_INHERITED_EVENTS: usize = 50_000;
 
-/// The changes of one log entry, audit events included.
+/// Accumulates the changes of one log entry until `finish` turns them into a `StateUpdate`.
 pub(crate) struct Journal {
     position: LogPosition,
     time: Timestamp,
@@ -29,11 +30,12 @@ pub(crate) struct Journal {
     head: AuditHead,
     seq: u32,
     changes: Vec<Change>,
-    /// Records of the targets that are told, written at the end: one entry may tell a target several things.
+    /// Health records of the notified webhook targets. Written once at the end, since an entry may notify a target
+    /// several times.
     target_health: BTreeMap<(NamespacePath, TargetName), TargetHealth>,
 }
 
-/// One transition, as the command describes it.
+/// The parts of an audit event that a command supplies. `Journal::record` adds the position, time and hashes.
 #[derive(Clone)]
 pub(crate) struct AuditEventBuilder {
     action: AuditAction,
@@ -45,7 +47,7 @@ pub(crate) struct AuditEventBuilder {
 }
 
 impl AuditEventBuilder {
-    /// `action` by `principal` on a whole namespace.
+    /// Starts an event for `action` by `principal` on `namespace`.
     pub(crate) fn new(action: AuditAction, principal: &Principal, namespace: &NamespacePath) -> Self {
         Self {
             action,
@@ -66,7 +68,7 @@ impl AuditEventBuilder {
         }
     }
 
-    /// By `caller`; `groups` of theirs gave the right.
+    /// Sets the actor to `caller`, with the `groups` that authorized the action.
     pub(crate) fn caller(mut self, caller: &Caller, groups: BTreeSet<Principal>) -> Self {
         self.actor = AuditActor {
             principal: caller.actor.principal.clone(),
@@ -78,19 +80,17 @@ impl AuditEventBuilder {
         self
     }
 
-    /// On one key.
     pub(crate) fn key(mut self, key: &ConfigKey) -> Self {
         self.resource.key = Some(key.clone());
         self
     }
 
-    /// With what changed.
     pub(crate) fn change(mut self, change: AuditChange) -> Self {
         self.change = Some(change);
         self
     }
 
-    /// On what `request` is about, and under it, as it is after the transition.
+    /// Attaches `request` and its key. Pass the request in its state after the event.
     pub(crate) fn for_request(mut self, request: &PublishRequest) -> Self {
         let is_single = !request.is_set();
         let size = || u32::try_from(request.effective_changes().count()).unwrap_or(u32::MAX);
@@ -111,7 +111,7 @@ impl AuditEventBuilder {
         self
     }
 
-    /// On the key at `position` among those that its request changes; call it after [`Self::for_request`].
+    /// Narrows the event to the key at `position` among those that its request changes. Call it after `for_request`.
     pub(crate) fn for_change(mut self, change: &RequestedChange<'_>, position: u32) -> Self {
         if let Some(workflow) = &mut self.workflow {
             workflow.operation = Some(change.operation);
@@ -122,7 +122,6 @@ impl AuditEventBuilder {
         self.key(change.key)
     }
 
-    /// With what the person wrote.
     pub(crate) fn comment(mut self, comment: Option<&str>) -> Self {
         self.comment = comment.map(str::to_owned);
         self
@@ -142,17 +141,16 @@ impl Journal {
         }
     }
 
-    /// Adds a row.
+    /// Adds a row change.
     pub(crate) fn put(&mut self, change: Change) {
         self.changes.push(change);
     }
 
-    /// Adds rows.
     pub(crate) fn put_all(&mut self, changes: impl IntoIterator<Item = Change>) {
         self.changes.extend(changes);
     }
 
-    /// Adds the event of one transition.
+    /// Completes an audit event, links it into the hash chain and appends it.
     pub(crate) fn record(&mut self, builder: AuditEventBuilder) {
         let AuditEventBuilder {
             action,
@@ -183,8 +181,8 @@ impl Journal {
         self.changes.push(Change::AppendAudit(Box::new(event)));
     }
 
-    /// Tells the webhooks of `lineage` about the transition recorded last. A target for which too much waits already is
-    /// not told.
+    /// Queues a delivery of the last recorded audit event for each webhook in `lineage` that subscribes to `event`. A
+    /// target whose queue is full is skipped.
     pub(crate) fn enqueue_webhooks<V: StateView>(
         &mut self,
         context: &Context<'_, V>,
@@ -207,7 +205,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Lists the recorded changes in the audit view of each descendant whose values `effect` changes.
+    /// Adds the recorded audit events to the audit view of each descendant whose values `effect` changes.
     pub(crate) fn index_for_descendants(&mut self, effect: Option<&Effect>) {
         let Some(effect) = effect.filter(|effect| !effect.descendants().is_empty()) else {
             return;
@@ -239,7 +237,7 @@ impl Journal {
         self.changes.extend(rows);
     }
 
-    /// The command is accepted.
+    /// Returns the collected changes with the command's `outcome`.
     pub(crate) fn finish(self, outcome: Outcome) -> StateUpdate {
         let mut changes = self.changes;
         let health = self.target_health.into_values().map(Box::new);
@@ -248,7 +246,7 @@ impl Journal {
     }
 }
 
-/// The record of the target of `delivery`.
+/// Loads the health record of the delivery's target, or creates an empty one.
 pub(crate) fn load_target_health<V: StateView>(
     context: &Context<'_, V>,
     delivery: &Delivery,

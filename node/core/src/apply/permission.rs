@@ -1,4 +1,4 @@
-//! Whether a caller may decide a request, without deciding it.
+//! Checks whether a caller may act on a publish request, without performing the action.
 
 use super::commands;
 use super::context::{ApplyError, ApplyResult, Context, authorize};
@@ -12,11 +12,11 @@ use crate::proposal::{Command, Proposal};
 use crate::publish_request::Decision;
 use crate::state::StateView;
 
-/// Why the caller in `proposal` may not approve, reject, publish, withdraw or undo now. Unlike a dry run it does not check the
-/// content, so it is cheap and needs no schema verdict.
+/// Returns why the caller in `proposal` may not approve, reject, publish, withdraw or undo now, or `None` if they may.
+/// Unlike a dry run it does not check the content, so it is cheap and needs no schema verdict.
 ///
 /// # Errors
-/// Only when the view could not be read.
+/// Only if `view` could not be read.
 pub fn decision_refusal<V: StateView>(
     view: &V,
     position: LogPosition,
@@ -48,7 +48,7 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
         }
         Command::UndoRequest(command) => {
             let review = Review::load(context, command, Decision::Undo)?;
-            // First, since it is true for everybody and in every channel.
+            // Checked first, since the result is the same for every caller and channel.
             check_undo_available(context, &review.request, &review.lineage)?;
             review.check_undoer()?;
             check_undo_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)

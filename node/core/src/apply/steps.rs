@@ -12,7 +12,7 @@ use super::caller::Caller;
 use super::context::Context;
 use super::journal::{AuditEventBuilder, Journal};
 
-/// One step of a request, taken at this log entry.
+/// Builds a history step at the time and position of this log entry.
 pub(crate) fn new_step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,
@@ -30,7 +30,8 @@ pub(crate) fn new_step<V: StateView>(
     }
 }
 
-/// The first step of a request. With a preset it keeps what makes the requester a person, which is checked again at each approval.
+/// Builds the first step of a request. With an identity preset it keeps the login and groups that make the requester a
+/// person, which each approval checks again.
 pub(crate) fn submission_step<V: StateView>(
     context: &Context<'_, V>,
     identity: &Identity,
@@ -45,7 +46,7 @@ pub(crate) fn submission_step<V: StateView>(
     }
 }
 
-/// Ends an open request in the name of `caller`, or of the courier where nobody says so.
+/// Withdraws an open request in the name of `caller`, or of the operator if there is no caller.
 pub(crate) fn withdraw<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -60,7 +61,7 @@ pub(crate) fn withdraw<V: StateView>(
         .push(new_step(context, StepKind::Withdrawn, actor, comment));
     let mut event = AuditEventBuilder::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
     if let Some(caller) = caller {
-        // Taking back what one has asked for needs no role.
+        // Withdrawing one's own request needs no role, so no groups are recorded.
         event = event.caller(caller, BTreeSet::new());
     }
     journal.record(event.for_request(request).comment(comment));

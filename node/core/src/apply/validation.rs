@@ -1,4 +1,7 @@
-//! What the schemas said about a change: apply never evaluates one, it checks that the leader looked at what holds now.
+//! Enforces the leader's schema verdict.
+//!
+//! Apply never evaluates a schema. The leader does that before proposing and attaches a `Verdict`. This module checks
+//! that the verdict was made for the current state, and then rejects the violations that it lists.
 
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -12,18 +15,18 @@ use crate::verdict::Verdict;
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// One key whose change was judged.
+/// The current state of a changed key, against which its verdict is checked.
 pub(crate) struct ValidationTarget<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
     pub(crate) live: u64,
-    /// None before cluster version 3, and where nothing depends on it.
+    /// `None` before cluster version 3, or if nothing depends on the effect.
     pub(crate) effect: Option<&'a Effect>,
 }
 
 impl<'a> ValidationTarget<'a> {
-    /// The key of `request`. The verdict on a change set names no live version.
+    /// The target for `request`. `live` is 0 for a change set, whose verdict names no live version.
     pub(crate) fn for_request<V: StateView>(
         context: &Context<'_, V>,
         request: &'a PublishRequest,
@@ -42,7 +45,7 @@ impl<'a> ValidationTarget<'a> {
     }
 }
 
-/// What holds for the key by a verdict that is up to date; violations are not looked at.
+/// Checks that `verdict` is up to date and returns its rules for the key. Ignores violations.
 pub(crate) fn current_rules<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
@@ -74,7 +77,7 @@ pub(crate) fn current_rules<V: StateView>(
     Ok(verdict.rules.clone())
 }
 
-/// Refuses a verdict that was made for other effective views than those of `effect`.
+/// Rejects a verdict that was made for other effective views than those of `effect`.
 fn check_views_are_current<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
@@ -98,7 +101,7 @@ fn check_views_are_current<V: StateView>(
     Ok(())
 }
 
-/// Refuses a change of `final` or `inherit` whose `effect` adds a schema violation to some view.
+/// Rejects a change of `final` or `inherit` whose `effect` adds a schema violation to any view.
 pub(crate) fn check_governance_verdict<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
@@ -108,7 +111,7 @@ pub(crate) fn check_governance_verdict<V: StateView>(
     Ok(check_violations(verdict.filter(|_| effect.is_some()))?)
 }
 
-/// As [`rules`], and refuses what breaks the schemas or has a warning that the workflow denies.
+/// Like `check_schemas`, but also rejects warnings if the workflow denies them.
 pub(crate) fn check_verdict<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
@@ -119,7 +122,7 @@ pub(crate) fn check_verdict<V: StateView>(
     Ok(rules)
 }
 
-/// As [`rules`], and refuses what breaks the schemas.
+/// Like `current_rules`, but also rejects schema violations.
 pub(crate) fn check_schemas<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
@@ -144,7 +147,7 @@ fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Re
         return Ok(());
     }
     match verdict.and_then(|verdict| verdict.warnings.as_deref()) {
-        // The leader saw an earlier workflow.
+        // The leader validated under an earlier workflow, and did not collect warnings.
         None => Err(Rejection::VerdictOutdated),
         Some([]) => Ok(()),
         Some(warnings) => Err(Rejection::WarningsDenied {
@@ -153,26 +156,26 @@ fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Re
     }
 }
 
-/// Refuses the value of a secret that is not protected as its rules ask for.
+/// Rejects a secret value that lacks the encryption or keyed digest that its rules require.
 pub(crate) fn check_protected(rules: &KeyRules, key: &ConfigKey, value: &ConfigValue) -> Result<(), Rejection> {
     if rules.is_protected(value) {
         return Ok(());
     }
-    // The leader protects a new value or refuses it, so this one was stored earlier.
+    // The leader protects or rejects every new value, so this one must have been stored earlier.
     Err(Rejection::NotSealed {
         key: key.clone(),
         is_stored: true,
     })
 }
 
-/// Revision of the nearest namespace of `lineage` whose schema holds.
+/// Revision of the nearest namespace in `lineage` whose schema applies.
 pub(crate) fn schema_revision(lineage: &Lineage) -> Option<u64> {
     schema_lineage(iter_lineage(lineage))
         .next()
         .map(|namespace| namespace.revision)
 }
 
-/// What `verdict` says about one of its keys.
+/// The rules that `verdict` reports for `key`, or the defaults if there is no verdict.
 pub(crate) fn rules_for_key(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
     verdict
         .map(|verdict| verdict.rules_for(key).clone())

@@ -1,4 +1,4 @@
-//! The life cycle of a publish request, shared by the commands: open, review, decide, publish.
+//! The life cycle of a publish request, shared by the command handlers: open, review, count approvals, publish, undo.
 
 pub(super) mod decide;
 pub(super) mod go_live;

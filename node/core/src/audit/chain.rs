@@ -1,56 +1,51 @@
-//! Walks a trail event by event and says where it fails to be the whole, unaltered one.
+//! Verifies the audit hash chain event by event, and reports where events were altered, reordered or removed.
 
 use super::{AuditEvent, AuditHead, AuditStub};
 use crate::digest::Digest;
 use crate::ids::{LogPosition, Timestamp};
 
-/// How a list of events fails to be the whole, unaltered trail.
+/// Why a list of events is not the complete, unaltered audit log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
     /// An event was altered, or its hash was.
     #[error("event {id} was altered: its hash is {given}, its content has {computed}")]
     Altered {
-        /// Id of the event.
         id: String,
-        /// The hash it carries.
+        /// The hash stored in the event.
         given: Digest,
-        /// The hash of its content.
+        /// The hash computed from the event's content.
         computed: Digest,
     },
-    /// An event does not follow the one before: one was dropped, inserted or moved.
+    /// An event does not link to its predecessor: an event was dropped, inserted or moved.
     #[error("event {id} does not follow the one before: it names {given}, the one before has {expected}")]
     Broken {
-        /// Id of the event.
         id: String,
-        /// The hash it names.
+        /// The event's `previous_hash`.
         given: Digest,
-        /// The hash of the event before.
+        /// The actual hash of the preceding event.
         expected: Digest,
     },
-    /// Position or time runs back, or the id is not the position's.
+    /// The position or time goes backwards, or the ID does not match the position.
     #[error("event {id} is out of order")]
-    OutOfOrder {
-        /// Id of the event.
-        id: String,
-    },
-    /// The last event is not the one that the cluster says is the last.
+    OutOfOrder { id: String },
+    /// The last event does not match the cluster's audit head.
     #[error(
         "the trail ends after {given} events with {given_hash}, the cluster has {expected} ending with {expected_hash}"
     )]
     Truncated {
         /// Number of events given.
         given: u64,
-        /// Hash of the last one given.
+        /// Hash of the last event given.
         given_hash: Digest,
         /// Number of events in the cluster.
         expected: u64,
-        /// Hash of its last one.
+        /// Hash of the cluster's last event.
         expected_hash: Digest,
     },
 }
 
 impl ChainError {
-    /// Id of the event at which it shows; none if the end is missing.
+    /// The ID of the offending event, or `None` if the chain is truncated.
     pub fn event(&self) -> Option<&str> {
         match self {
             Self::Altered { id, .. } | Self::Broken { id, .. } | Self::OutOfOrder { id } => Some(id),
@@ -59,14 +54,14 @@ impl ChainError {
     }
 }
 
-/// As much of a trail as was walked, oldest event first. Needs the memory of one event, however long the trail.
+/// An incremental verifier for the audit chain, fed oldest event first. Uses constant memory.
 #[derive(Clone, Debug, Default)]
 pub struct Chain {
     count: u64,
     last: Option<Link>,
 }
 
-/// What the next event is compared with.
+/// The fields of an event that the next event is checked against.
 #[derive(Clone, Copy, Debug)]
 struct Link {
     position: LogPosition,
@@ -76,7 +71,7 @@ struct Link {
 }
 
 impl Chain {
-    /// A chain of `count` events that was walked before and whose last event is `last`.
+    /// Resumes a verified chain of `count` events that ends with `last`.
     pub fn after(count: u64, last: &AuditEvent) -> Self {
         Self {
             count,
@@ -84,10 +79,10 @@ impl Chain {
         }
     }
 
-    /// Takes the next event.
+    /// Verifies and appends the next event.
     ///
     /// # Errors
-    /// If it was altered or is not the next one.
+    /// If the event was altered or does not follow the previous one.
     pub fn push(&mut self, event: &AuditEvent) -> Result<(), ChainError> {
         let computed = event.computed_hash();
         if computed != event.hash {
@@ -100,11 +95,11 @@ impl Chain {
         self.link(&event.id, event.previous_hash, Link::from_event(event))
     }
 
-    /// Takes the place of an event that is not shown. Its hash cannot be computed; that the events around it hold says
-    /// that it is the right one.
+    /// Appends the stub of a hidden event. Its hash cannot be recomputed, so only the links to its neighbours verify
+    /// it.
     ///
     /// # Errors
-    /// If it is not the next one.
+    /// If the stub does not follow the previous event.
     pub fn push_hidden(&mut self, stub: &AuditStub) -> Result<(), ChainError> {
         let link = Link {
             position: stub.position,
@@ -125,10 +120,10 @@ impl Chain {
         self.last.map_or(Digest::ZERO, |last| last.hash)
     }
 
-    /// Compares the end with the one that the cluster has.
+    /// Checks that the chain ends at the cluster's `head`.
     ///
     /// # Errors
-    /// If events are missing at the end, or are too many.
+    /// If events are missing at the end, or there are too many.
     pub fn finish(&self, head: &AuditHead) -> Result<(), ChainError> {
         if (self.count, self.hash()) == (head.count, head.hash) {
             return Ok(());
@@ -177,10 +172,10 @@ impl Link {
     }
 }
 
-/// Verifies a whole trail, oldest first, against the head that the cluster holds.
+/// Verifies a complete audit log, oldest event first, against the cluster's `head`.
 ///
 /// # Errors
-/// At the first event that was altered, dropped, inserted or moved, and when the end is missing.
+/// At the first event that was altered, dropped, inserted or moved, or if the end is missing.
 pub fn verify(events: &[AuditEvent], head: &AuditHead) -> Result<(), ChainError> {
     let mut chain = Chain::default();
     events.iter().try_for_each(|event| chain.push(event))?;

@@ -1,5 +1,5 @@
-//! Canonical JSON of our own types in one pass: the members of an object are put in order as soon as it ends. Every event
-//! of the audit is hashed in this form on every replica, so this is on the path of every write.
+//! The fast path for canonical JSON of Confman's own types: one pass that sorts each object's members as soon as it
+//! ends. Every replica hashes every audit event this way, so it is on the path of every write.
 
 use std::cell::RefCell;
 use std::io;
@@ -8,13 +8,12 @@ use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
-/// Most of what is written here is shorter.
+/// Initial buffer size; most outputs are shorter.
 const INITIAL_BUFFER_BYTES: usize = 1_024;
-/// The same of the members of its objects.
 const INITIAL_MEMBER_CAPACITY: usize = 32;
 
-/// The canonical JSON of `value`; none if it holds what needs more than an order: numbers with a fraction, names with an
-/// escape or beyond ASCII, JSON that was written elsewhere.
+/// The canonical JSON of `value`, or `None` if sorting is not enough: for floats, member names that are escaped or not
+/// ASCII, and raw JSON fragments.
 pub(super) fn write(value: &impl Serialize) -> Option<String> {
     let text = RefCell::new(Vec::with_capacity(INITIAL_BUFFER_BYTES));
     let formatter = SortingFormatter {
@@ -29,7 +28,7 @@ pub(super) fn write(value: &impl Serialize) -> Option<String> {
     String::from_utf8(text.into_inner()).ok()
 }
 
-/// What is written so far.
+/// The output buffer, shared with the formatter so that it can reorder members in place.
 struct SharedBuffer<'t>(&'t RefCell<Vec<u8>>);
 
 impl io::Write for SharedBuffer<'_> {
@@ -43,7 +42,7 @@ impl io::Write for SharedBuffer<'_> {
     }
 }
 
-/// One member of an object: where in the text it begins, and where its name and itself end.
+/// The byte offsets of one object member in the output.
 struct MemberSpan {
     begin: usize,
     name_end: usize,
@@ -51,9 +50,9 @@ struct MemberSpan {
 }
 
 impl MemberSpan {
-    /// The one between `begin` and `end`.
+    /// Parses the member in `text[begin..end]`. Fails if its name is escaped or not ASCII.
     fn parse(text: &[u8], begin: usize, end: usize) -> io::Result<Self> {
-        // After the quotation mark that it begins with.
+        // Skip the opening quote.
         let name = text[begin + 1..end].iter().position(|byte| *byte == b'"');
         let member = Self {
             begin,
@@ -68,7 +67,6 @@ impl MemberSpan {
         }
     }
 
-    /// The name, as written.
     fn name<'t>(&self, text: &'t [u8]) -> &'t [u8] {
         &text[self.begin + 1..self.name_end]
     }
@@ -76,17 +74,17 @@ impl MemberSpan {
 
 struct SortingFormatter<'t> {
     text: &'t RefCell<Vec<u8>>,
-    /// Where the members of the open objects begin.
+    /// Start offsets of the members of all open objects.
     member_starts: Vec<usize>,
-    /// How many of those there were before each open object.
+    /// For each open object, the length of `member_starts` when it was opened.
     objects: Vec<usize>,
-    /// Room for the members of one object, and for their text in order.
+    /// Scratch space for sorting one object, as is `ordered`.
     members: Vec<MemberSpan>,
     ordered: Vec<u8>,
 }
 
 impl SortingFormatter<'_> {
-    /// Puts the members of the innermost object in order; it is about to end.
+    /// Sorts the members of the innermost object, which is about to end.
     fn sort_members(&mut self) -> io::Result<()> {
         let before = self.objects.pop().unwrap_or_default();
         let mut text = self.text.borrow_mut();
@@ -121,7 +119,7 @@ impl SortingFormatter<'_> {
     }
 }
 
-/// The value is to be written the longer way.
+/// The error that makes the caller fall back to the slow path.
 fn needs_slow_path() -> io::Error {
     io::ErrorKind::Unsupported.into()
 }

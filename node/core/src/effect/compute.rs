@@ -11,10 +11,11 @@ use crate::state::StateView;
 use crate::value::ConfigValue;
 use crate::verdict::OverrideImpact;
 
-/// Listing about this many keys costs as much as looking one up, and starting a listing as much as this many lookups.
+/// The cost model for `stored_values`: listing this many keys costs about one lookup, and starting a listing costs
+/// about this many lookups.
 const LISTED_PER_LOOKUP: usize = 8;
 
-/// The descendants of `path` that inherit its values, in path order: a namespace comes before those below it.
+/// The descendants of `path` that inherit its values, in path order, so parents come before their children.
 pub fn inheriting_descendants<V: StateView>(
     view: &V,
     path: &NamespacePath,
@@ -29,7 +30,8 @@ pub fn inheriting_descendants<V: StateView>(
 }
 
 impl Effect {
-    /// The effect of `edit` on the first namespace of `lineage` (nearest first) and on its descendants; none for an empty lineage.
+    /// Computes the effect of `edit` on the first namespace of `lineage` (nearest first) and its descendants. Returns
+    /// `None` for an empty lineage.
     pub fn compute<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
@@ -39,7 +41,7 @@ impl Effect {
             return Ok(None);
         };
         let (mut effect, becomes_final) = own_effect(view, namespace, ancestors, edit, true)?;
-        // A new namespace has no keys, so those below it see what they saw.
+        // A new namespace has no keys, so the views of its descendants do not change.
         if !matches!(edit, Edit::Create) {
             effect.add_descendants(view, &becomes_final)?;
             effect.merged_keys = effect.find_merged_keys(view, edit)?;
@@ -47,8 +49,8 @@ impl Effect {
         Ok(Some(effect))
     }
 
-    /// The effect on that namespace alone. Without `inherits_values` its view has only its own keys, which is what schemas see
-    /// before cluster version 3.
+    /// Like `compute`, but ignores descendants. Without `inherits_values` the view has only the namespace's own keys,
+    /// which is what schemas see before cluster version 3.
     pub fn on_own_view<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
@@ -127,7 +129,7 @@ impl Effect {
     }
 }
 
-/// The nearest value wins, unless one above it is final.
+/// The nearest value wins, unless an ancestor's value is final.
 fn resolve(above: Option<EffectiveValue>, own: Option<EffectiveValue>) -> Option<EffectiveValue> {
     match above {
         Some(above) if above.is_final => Some(above),
@@ -298,7 +300,7 @@ fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) 
     Ok(view.described_entry(namespace, key)?.is_some_and(|it| it.meta.is_final))
 }
 
-/// The live values that `namespace` itself has of the sorted `keys`, by index.
+/// Looks up the live values that `namespace` itself stores for the sorted `keys`, each with its index in `keys`.
 fn stored_values<V: StateView>(
     view: &V,
     namespace: &NamespacePath,

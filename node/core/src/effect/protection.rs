@@ -1,4 +1,5 @@
-//! `workflow.protectInherited`: what the namespaces whose values an edit changes require of it.
+//! Implements `workflow.protectInherited`: the approvals and freezes that affected namespaces impose on an edit in an
+//! ancestor.
 
 use std::sync::Arc;
 
@@ -19,7 +20,7 @@ impl ViewEffect {
         effective_workflow(iter_lineage(&self.lineage))
     }
 
-    /// Approvals that a change of its values needs from people; 0 if it may be written directly.
+    /// Approvals required for a change of this namespace's values; 0 if direct writes are allowed.
     pub fn required_approvals(&self) -> u8 {
         let workflow = self.workflow();
         if workflow.require_approval {
@@ -29,7 +30,7 @@ impl ViewEffect {
         }
     }
 
-    /// Its freeze at `time`, or an ancestor's.
+    /// The freeze of this namespace or an ancestor that covers `time`.
     pub fn freeze(&self, time: Timestamp) -> Option<Hold<'_>> {
         freeze_at(&self.lineage, time).map(|(path, freeze)| Hold::Frozen(path, freeze))
     }
@@ -43,7 +44,7 @@ impl Effect {
         own.into_iter().chain(self.affected_descendants())
     }
 
-    /// Those of them that are protected.
+    /// The indirectly changed views that have `protectInherited` in effect.
     pub fn protected(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
         self.indirectly_changed()
             .filter(|view| is_protected(&view.lineage, cluster))
@@ -55,7 +56,7 @@ impl Effect {
         required.max().unwrap_or(0)
     }
 
-    /// Of the protected views that are frozen at `time`, the one that thaws last, with its freeze.
+    /// Among the protected views frozen at `time`, the one whose freeze ends last.
     pub fn freeze(&self, cluster: &ClusterRecord, time: Timestamp) -> Option<(&ViewEffect, Hold<'_>)> {
         let frozen = self.protected(cluster).filter_map(|it| Some((it, it.freeze(time)?)));
         frozen.max_by_key(|(_, hold)| (hold.until().is_none(), hold.until()))

@@ -15,7 +15,7 @@ use crate::state::StateView;
 use crate::value::ConfigValue;
 
 impl PublishRequest {
-    /// What publishing it in `namespace` would do; none if it cannot alter a view.
+    /// The edit that publishing this request in `namespace` would make, or `None` if it cannot alter a view.
     pub fn edit(&self, namespace: &ConfigNamespace) -> Option<Edit<'_>> {
         match &self.subject {
             Subject::Key(_) => Some(self.value_edit()),
@@ -30,12 +30,12 @@ impl PublishRequest {
         }
     }
 
-    /// The edit of its keys, including those that already are as requested.
+    /// The edit of the request's keys, including those that already have the requested value.
     pub fn value_edit(&self) -> Edit<'_> {
         Edit::Values(self.changes().map(|change| (change.key, change.value)).collect())
     }
 
-    /// The values that an undo puts back; none for a key that it deletes.
+    /// The values that an undo restores; `None` for a key that the undo deletes.
     pub fn replaced_values<V: StateView>(&self, view: &V) -> Result<Vec<(&ConfigKey, Option<ConfigValue>)>, V::Error> {
         let bases = self.effective_changes().map(|change| {
             let base = view.version(&self.namespace, change.key, change.base_version)?;
@@ -44,7 +44,8 @@ impl PublishRequest {
         bases.collect()
     }
 
-    /// The effect of publishing it now; none if it cannot alter a view. `lineage` is that of its namespace.
+    /// The effect of publishing this request now, or `None` if it cannot alter a view. `lineage` is that of its
+    /// namespace.
     pub fn effect<V: StateView>(&self, view: &V, lineage: &[Arc<ConfigNamespace>]) -> Result<Option<Effect>, V::Error> {
         let Some(edit) = lineage.first().and_then(|own| self.edit(own)) else {
             return Ok(None);
@@ -84,7 +85,7 @@ impl PublishRequest {
         required + u8::from(required > 0 && is_submitted_by_machine(self, &cluster.identity))
     }
 
-    /// The keys that it deletes and that would now inherit another value than at submission.
+    /// The keys that this request deletes and that would now inherit a different value than at submission.
     pub fn outdated_reveals<'a>(&'a self, effect: &'a Effect) -> impl Iterator<Item = &'a ConfigKey> {
         let is_outdated_below = self.reveals_other_values(effect);
         let deleted = self.effective_changes().filter(|change| change.value.is_none());
@@ -101,7 +102,7 @@ impl PublishRequest {
         recorded.is_some_and(|recorded| digest(&recorded.inherited) != digest(effect.inherited()))
     }
 
-    /// True if what `final` or `inherit` would bring into the views differs from what it was at submission.
+    /// Returns whether the values that a change of `final` or `inherit` would reveal differ from those at submission.
     pub(crate) fn reveals_other_values(&self, effect: &Effect) -> bool {
         let recorded = self.inheritance.as_ref();
         recorded.is_some_and(|recorded| recorded.revealed != effect.revealed_digest())
@@ -109,7 +110,8 @@ impl PublishRequest {
 }
 
 impl Effect {
-    /// Digest of the stored values that come into some view because a final key goes, or `final` or `inherit` changes.
+    /// Digest of the stored values that become visible in any view because a final key is deleted, or `final` or
+    /// `inherit` changes.
     fn revealed_digest(&self) -> Option<Digest> {
         // A final key may override only other spellings, and then no view of that key changes.
         let is_revealed = |key: &&KeyEffect| key.changes_value() || !self.final_keys().is_empty();

@@ -152,7 +152,8 @@ impl<'a> AssumedRole<'a> {
         self.session.replace('@', "-")
     }
 
-    /// False if a tool generated the session name: a default, a timestamp or an EC2 instance ID.
+    /// Returns whether the session name can identify a person: it is not a tool's default, a timestamp or an EC2
+    /// instance ID.
     pub(super) fn is_named(&self) -> bool {
         let instance = self.session.strip_prefix("i-");
         let is_instance = instance.is_some_and(|id| id.len() >= 8 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));

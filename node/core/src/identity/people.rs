@@ -1,4 +1,5 @@
-//! Decides whether a login counts as a person, and explains how to change that.
+//! Decides whether a login counts as a person, and so may review. If it does not, explains which setting would fix
+//! that.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -21,7 +22,7 @@ pub enum NotAPerson {
     SharedAdmin,
     /// A login of an issuer for machines.
     MachineIssuer,
-    /// It matches this pattern of `humans.exclude`.
+    /// The login matches this pattern of `humans.exclude`.
     Excluded(String),
     /// A session of this AWS role, which `awsRoles` does not list.
     UntrustedRole(String),
@@ -29,7 +30,7 @@ pub enum NotAPerson {
     GeneratedSession,
     /// `humans.include` does not match this subject.
     NotIncluded(Principal),
-    /// People and machines have such names, and `humans.include` has no explicit rule for it.
+    /// Both people and machines can have such a name, and `humans.include` has no explicit rule for it.
     Ambiguous {
         /// The subject to include.
         subject: Principal,
@@ -90,15 +91,16 @@ impl fmt::Display for NotAPerson {
 }
 
 impl Identity {
-    /// The person behind a login, or the login itself.
+    /// Resolves a login to its person through aliases and trusted AWS sessions. Returns the login itself if neither
+    /// applies.
     pub fn canonical(&self, login: &Principal) -> Principal {
         let session = self.session_user(login);
         let login = session.as_ref().unwrap_or(login);
         self.aliases.get(login).unwrap_or(login).clone()
     }
 
-    /// The actor under the name of the person behind its login; groups and address stay. A trusted AWS session keeps its ARN
-    /// among the groups, so that roles granted to the ARN still apply.
+    /// Resolves the actor's principal like `canonical`, keeping its groups and address. A trusted AWS session keeps its
+    /// ARN among the groups, so that roles granted to the ARN still apply.
     pub fn canonical_actor(&self, actor: &Actor) -> Actor {
         let mut groups = actor.groups.clone();
         groups.extend(self.session_user(&actor.principal).map(|_| actor.principal.clone()));
@@ -174,7 +176,7 @@ impl Identity {
         })
     }
 
-    /// Refuses names that no setting can turn into a person.
+    /// Rejects names that no setting can turn into a person.
     fn check_name(&self, user: &Principal) -> Result<(), NotAPerson> {
         let is_system = user.realm == KUBERNETES_REALM && user.name.starts_with("system:");
         if user.kind != PrincipalKind::User || user.realm == ANONYMOUS_REALM || is_system {
@@ -206,7 +208,7 @@ impl Identity {
         })
     }
 
-    /// Those of `groups` whose members `humans.include` counts as people.
+    /// The subset of `groups` whose members `humans.include` counts as people.
     pub fn people_groups<'a>(&'a self, groups: &'a BTreeSet<Principal>) -> impl Iterator<Item = &'a Principal> {
         groups.iter().filter(|group| {
             let mut patterns = self.humans.group_patterns();
@@ -232,7 +234,7 @@ impl Identity {
         }
     }
 
-    /// Why the first user among `subjects` who cannot be a person is none, as a sentence.
+    /// Explains, in a sentence, why the first user among `subjects` who cannot be a person is not one.
     pub fn explain_non_person<'a>(&self, subjects: impl IntoIterator<Item = &'a Principal>) -> Option<String> {
         let mut subjects = subjects.into_iter();
         let user = subjects.find(|subject| subject.kind == PrincipalKind::User && !self.may_be_human(subject))?;
@@ -241,7 +243,7 @@ impl Identity {
     }
 }
 
-/// True if a pattern says something about the name, unlike `user:*` and `user:REALM/*`.
+/// Returns whether a pattern constrains the name, unlike `user:*` and `user:REALM/*`.
 fn is_explicit(pattern: &str) -> bool {
     let subject = pattern.strip_prefix("user:").unwrap_or(pattern);
     let name = subject.split_once('/').map_or(subject, |(_, name)| name);

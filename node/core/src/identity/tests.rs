@@ -1,4 +1,4 @@
-//! Tests of [`super`].
+//! Tests of the identity settings: defaults, patterns, aliases and validation.
 
 use super::*;
 use crate::principal::Actor;

@@ -1,17 +1,17 @@
-//! Checks an [`Identity`] field by field, so that a refusal names the field and its limit.
+//! Validates an [`Identity`] field by field, so that an error names the field and its constraint.
 
 use std::collections::BTreeSet;
 
 use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity, Issuer, IssuerKeys, IssuerSubjects, glob_matches};
 use crate::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 
-/// A field of [`Identity`] that breaks its limit.
+/// An invalid field of an [`Identity`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field} must be {limit}")]
 pub struct IdentityError {
-    /// Which, such as `issuers[0].url`.
+    /// The field's path, such as `issuers[0].url`.
     pub field: String,
-    /// What it must be.
+    /// The constraint that the field violates.
     pub limit: String,
 }
 
@@ -145,7 +145,7 @@ fn is_valid_text(text: &str) -> bool {
     (1..=Identity::MAX_TEXT_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }
 
-/// Plain http would let anybody on the way hand out keys.
+/// Requires https, since over plain http anyone on the network path could substitute keys.
 fn validate_url(field: &str, text: &str) -> Result<(), IdentityError> {
     let host = text.strip_prefix("https://").and_then(|rest| rest.split('/').next());
     let plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'?' | b'#' | b'@' | b'"' | b'<' | b'>' | b'\\');

@@ -1,4 +1,4 @@
-//! A length of time in whole seconds, written like `1h30m`.
+//! `Period`: a duration in whole seconds, written like `1h30m`.
 
 use std::fmt;
 
@@ -8,21 +8,18 @@ use super::{IdError, Timestamp, shape_error};
 
 const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
 
-/// A length of time in whole seconds. A day is always 24 hours.
+/// A duration in whole seconds. A day is always 24 hours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Period(u32);
 
 impl Period {
-    /// No time.
     pub const ZERO: Self = Self(0);
 
-    /// From seconds.
     pub const fn from_secs(seconds: u32) -> Self {
         Self(seconds)
     }
 
-    /// In seconds.
     pub const fn as_secs(self) -> u32 {
         self.0
     }
@@ -41,7 +38,7 @@ impl Period {
         seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(wrong)
     }
 
-    /// The time this long after `start`.
+    /// Returns `start` plus this period.
     pub fn after(self, start: Timestamp) -> Timestamp {
         Timestamp::from_millis(start.as_millis() + i64::from(self.0) * 1000)
     }

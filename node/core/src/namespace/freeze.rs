@@ -1,17 +1,17 @@
-//! A time during which a namespace and its descendants publish nothing.
+//! Change freezes: periods during which a namespace and its descendants publish nothing.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::Timestamp;
 
-/// A change freeze. Approved requests wait for its end, direct writes are refused, and undo still works.
+/// A change freeze. Approved requests wait for its end, direct writes are rejected, and undo still works.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Freeze {
-    /// When it starts; none: at once.
+    /// The start; `None` starts immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Timestamp>,
-    /// When it ends; none: when it is lifted.
+    /// The end; `None` lasts until the freeze is lifted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// Shown to everybody whose change waits.
@@ -28,7 +28,7 @@ impl Freeze {
         self.from.is_none_or(|from| from <= time) && self.until.is_none_or(|until| time < until)
     }
 
-    /// True if replacing it with `new` at `now` unfreezes a time that is still to come.
+    /// Returns whether replacing this freeze with `new` at `now` would unfreeze any current or future time.
     pub(crate) fn is_lifted_by(&self, new: Option<&Self>, now: Timestamp) -> bool {
         let start = self.from.map_or(now, |from| from.max(now));
         let lasts = |new: &Self| new.until.is_none() || (self.until.is_some() && new.until >= self.until);

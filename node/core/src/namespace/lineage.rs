@@ -1,4 +1,5 @@
-//! What holds in a namespace because of those above it: roles, the floor of the workflow, schemas, retention, channels.
+//! Resolves the settings that apply to a namespace through its ancestors: roles, workflow floor, schemas, retention and
+//! channels. A lineage is the namespace followed by its existing ancestors, nearest first.
 
 use std::sync::Arc;
 
@@ -6,13 +7,13 @@ use super::{Channels, ConfigNamespace, HistoryRetention, RoleAssignments, Workfl
 use crate::access::{Action, Role, allows};
 use crate::principal::{Actor, Principal};
 
-/// The namespaces of a lineage.
+/// Iterates over a lineage as plain references, the form that the other functions here take.
 pub fn iter_lineage(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
     lineage.iter().map(Arc::as_ref)
 }
 
-/// The strongest role of `actor` in the first namespace of `lineage`: a namespace and its existing ancestors, nearest
-/// first, ending with `/`. Roles add up along `inherit`; `inherit: false` cuts all but the admins of `/`.
+/// The strongest role of `actor` in the first namespace of `lineage`. Roles accumulate down the tree; `inherit: false`
+/// blocks all inherited roles except admin of `/`.
 pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor) -> Option<Role> {
     let mut strongest = None;
     let mut is_cut = false;
@@ -26,7 +27,7 @@ pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>
     strongest
 }
 
-/// May `actor` do `action` in the first namespace of `lineage`? Roles as in [`strongest_role`], rights as in
+/// Returns whether `actor` may perform `action` in the first namespace of `lineage`. See [`strongest_role`] and
 /// [`allows`].
 pub fn is_authorized<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
@@ -36,20 +37,20 @@ pub fn is_authorized<'a>(
     strongest_role(lineage, actor).is_some_and(|role| allows(role, action))
 }
 
-/// True if `role` lets `subject` do `action`, which its roles in the first namespace of `lineage` do not. The operator's viewer
-/// role does not count: it only reads in order to project, and projections leave secrets out.
+/// Returns whether `role` would newly allow `subject` to perform `action` in the first namespace of `lineage`. The
+/// operator's viewer role does not count: it only reads for projections, which leave secrets out.
 pub(crate) fn is_new_right(lineage: &[Arc<ConfigNamespace>], role: Role, subject: &Principal, action: Action) -> bool {
     let is_operator = role == Role::Viewer && *subject == Principal::operator();
     !is_operator && allows(role, action) && !is_authorized(iter_lineage(lineage), &Actor::new(subject.clone()), action)
 }
 
-/// True if `roles` let some subject do `action` that may not do it in the first namespace of `lineage`.
+/// Returns whether `roles` would newly allow any subject to perform `action` in the first namespace of `lineage`.
 pub fn grants_new_right(roles: &RoleAssignments, lineage: &[Arc<ConfigNamespace>], action: Action) -> bool {
     let mut roles = roles.iter();
     roles.any(|(role, subjects)| subjects.iter().any(|it| is_new_right(lineage, *role, it, action)))
 }
 
-/// The workflow that holds in the first namespace of `lineage`: the strictest of all, whether or not roles are inherited.
+/// The workflow that applies in the first namespace of `lineage`: the strictest of all, regardless of `inherit`.
 pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>) -> Workflow {
     lineage
         .into_iter()
@@ -58,7 +59,8 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
         .unwrap_or(Workflow::REVIEWED)
 }
 
-/// The namespaces of `lineage` that its first one inherits from, itself included: up to the first that cuts inheritance.
+/// The first namespace of `lineage` and the ancestors that it inherits from, ending with the first that has
+/// `inherit: false`.
 pub fn inheritance_chain<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> impl Iterator<Item = &'a ConfigNamespace> {
@@ -70,14 +72,14 @@ pub fn inheritance_chain<'a>(
     })
 }
 
-/// The namespaces of `lineage` whose schemas hold in its first one.
+/// The namespaces of `lineage` whose schemas apply to the first one.
 pub fn schema_lineage<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> impl Iterator<Item = &'a ConfigNamespace> {
     inheritance_chain(lineage).filter(|namespace| namespace.settings.governance.schema.is_some())
 }
 
-/// How long versions stay in the first namespace of `lineage`; none: for ever.
+/// The nearest retention setting in `lineage`. `None` keeps versions forever.
 pub fn effective_retention<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>) -> Option<HistoryRetention> {
     lineage
         .into_iter()

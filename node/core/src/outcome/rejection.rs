@@ -1,4 +1,4 @@
-//! Every way in which the rules say no.
+//! `Rejection`: every reason for which the governance rules can reject a command.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,33 +10,33 @@ use crate::publish_request::RequestState;
 use crate::schema::Violation;
 use crate::warning::Warning;
 
-/// A refusal: the command was understood and the rules say no. Nothing changed.
+/// Why a well-formed command was rejected. A rejected command changes nothing.
 ///
 /// Variant names are stable: they are condition reasons in Kubernetes and part of HTTP problems.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "camelCase")]
 pub enum Rejection {
-    /// No command but `InitialiseCluster` is possible yet.
+    /// Only `InitialiseCluster` is accepted before bootstrap.
     #[error("the cluster is not initialised")]
     ClusterNotInitialised,
-    /// Bootstrapped already, under another id.
+    /// The cluster was already bootstrapped with another ID.
     #[error("the cluster is already initialised as {cluster_id}")]
     ClusterAlreadyInitialised {
-        /// The id it has.
+        /// The existing cluster's ID.
         cluster_id: ClusterId,
     },
-    /// Some member may run a program that does not understand the command yet.
+    /// The command needs a higher cluster version, since some member may not understand it yet.
     #[error(
         "this needs cluster version {needed}, and the cluster is at {version}: it advances automatically after every member \
          is upgraded"
     )]
     NewerClusterVersion {
-        /// The version that the command came with.
+        /// The cluster version that the command needs.
         needed: u16,
-        /// The version of the cluster.
+        /// The current cluster version.
         version: u16,
     },
-    /// A field of the command breaks a limit or a shape that only apply can check.
+    /// A field of the command violates a limit or format that only apply can check.
     #[error("{field} is invalid: {detail}")]
     InvalidField {
         /// Name of the field as the user wrote it.
@@ -44,31 +44,25 @@ pub enum Rejection {
         /// What is wrong and what the limit is.
         detail: String,
     },
-    /// The signature does not verify, or the stamp speaks of something else.
+    /// The signature does not verify, or the stamp was made for something else.
     #[error("the stamp is not valid: {detail}")]
     InvalidStamp {
         /// Which binding failed.
         detail: String,
     },
-    /// The key that signed is unknown.
+    /// The cluster does not know the key that signed the stamp.
     #[error("stamp key {key_id} is not known to this cluster")]
-    UnknownStampKey {
-        /// Its id.
-        key_id: String,
-    },
-    /// The key that signed has ended.
+    UnknownStampKey { key_id: String },
+    /// The key that signed the stamp has expired or was retired.
     #[error("stamp key {key_id} has expired")]
-    StampKeyExpired {
-        /// Its id.
-        key_id: String,
-    },
+    StampKeyExpired { key_id: String },
     /// The single-use nonce was used by another object.
     #[error("the requester stamp was already used by another request")]
     StampReplayed,
     /// The governance stamp does not follow the current one.
     #[error("the governance stamp does not follow the current one; stamp the object again")]
     StaleGovernanceStamp,
-    /// Governance may only be tightened without another admin's agreement.
+    /// Loosening governance needs the approval of a second admin.
     #[error("loosening governance needs the approval of another admin: {detail}")]
     LooseningNeedsApproval {
         /// Which setting would loosen.
@@ -77,17 +71,15 @@ pub enum Rejection {
     /// A child may tighten the workflow floor of its ancestors, never loosen it.
     #[error("{field} is below the floor {floor} set by {ancestor}")]
     BelowFloor {
-        /// The setting.
         field: String,
-        /// The floor.
+        /// The ancestor's value, which the setting may not undercut.
         floor: String,
-        /// Which ancestor sets it.
+        /// The ancestor that sets the floor.
         ancestor: NamespacePath,
     },
     /// Another object claims the path.
     #[error("path {path} is claimed by {owner}")]
     PathClaimed {
-        /// The path.
         path: NamespacePath,
         /// `kubernetes-namespace/name` of the owner.
         owner: String,
@@ -98,14 +90,12 @@ pub enum Rejection {
          with kubernetesNamespace {kubernetes_namespace} and {path}, or a path above it, among its paths"
     )]
     NotDelegated {
-        /// The Kubernetes namespace.
         kubernetes_namespace: String,
-        /// The path.
         path: NamespacePath,
     },
     /// A full path names either a namespace or a key, never both.
     ///
-    /// It does not say which of them is there: the caller may not be allowed to know.
+    /// The error does not say which of them exists, since the caller may not be allowed to know.
     #[error("the name {path} is taken; a path names a config namespace or a key, never both")]
     NameTaken {
         /// The full path.
@@ -114,49 +104,36 @@ pub enum Rejection {
     /// No such config namespace (or the object is not its claim).
     #[error("config namespace {namespace} does not exist")]
     NamespaceNotFound {
-        /// The path, or `kubernetes-namespace/name` of a `ConfigNamespace` nobody has declared.
+        /// The path, or `kubernetes-namespace/name` of an undeclared `ConfigNamespace`.
         namespace: String,
     },
     /// No such publish request.
     #[error("publish request {request_id} does not exist")]
-    RequestNotFound {
-        /// Its id.
-        request_id: RequestId,
-    },
-    /// The id was used for other content.
+    RequestNotFound { request_id: RequestId },
+    /// The request ID already belongs to a request with different content.
     #[error("request id {request_id} was used for other content")]
-    RequestIdReused {
-        /// The id.
-        request_id: RequestId,
-    },
+    RequestIdReused { request_id: RequestId },
     /// The principal's roles do not allow the action.
     #[error("{principal} may not {action} in {namespace}")]
     Forbidden {
-        /// Who.
         principal: Principal,
-        /// What.
         action: Action,
-        /// Where.
         namespace: NamespacePath,
     },
-    /// Four-eyes: the requester, or someone it was made on behalf of, reviewed their own change.
+    /// The four-eyes rule: the requester or another contributor tried to review their own change.
     #[error(
         "{principal} contributed to this change and cannot approve it; ask another reviewer, or the requester can withdraw it"
     )]
-    SelfApproval {
-        /// Who.
-        principal: Principal,
-    },
+    SelfApproval { principal: Principal },
     /// Machines never count as approvers.
     #[error("{principal} is not a named human; only people approve{}{detail}", if detail.is_empty() { "" } else { ": " })]
     NotHuman {
-        /// Who.
         principal: Principal,
-        /// Why, and how to fix it.
+        /// Why the principal does not count as a person, and how to fix that.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         detail: String,
     },
-    /// The approval names other content than the request's.
+    /// The review is for different content than the request has.
     #[error("the review is of digest {given}, the request has {expected}")]
     DigestMismatch {
         /// Digest of the request.
@@ -166,212 +143,151 @@ pub enum Rejection {
     },
     /// The request is no longer open.
     #[error("the request is {state}, which does not allow this")]
-    RequestNotPending {
-        /// Its state.
-        state: RequestState,
-    },
-    /// The same person said this already with another decision, and it is recorded.
+    RequestNotPending { state: RequestState },
+    /// The reviewer resolves to a person who has already reviewed the request.
     #[error("{principal} has already reviewed this request")]
-    AlreadyReviewed {
-        /// Who.
-        principal: Principal,
-    },
-    /// The decision inside the stamp is not the one of the command.
+    AlreadyReviewed { principal: Principal },
+    /// The decision in the stamp differs from the command's.
     #[error("the stamped decision is {decision}")]
     WrongDecision {
-        /// What the stamp says.
+        /// The decision in the stamp.
         decision: String,
     },
     /// The request's expected version is not the live one.
     #[error("{key} is at version {live}, the request expects {expected}")]
     VersionMismatch {
-        /// The key.
         key: ConfigKey,
         /// The live version, 0 for none.
         live: u64,
-        /// What was expected.
         expected: u64,
     },
-    /// `If-Match` or `If-None-Match` did not hold.
+    /// An `If-Match` or `If-None-Match` precondition failed.
     #[error("precondition failed: read the current value and retry")]
     PreconditionFailed,
-    /// Direct writes are off in this namespace.
+    /// The change needs a publish request and cannot be written directly.
     #[error("{}; submit a publish request", approval_required_message(namespace, cause))]
     ApprovalRequired {
-        /// The namespace.
         namespace: NamespacePath,
-        /// Why, if the namespace's own workflow would allow the write.
+        /// The reason, if the namespace's own workflow would allow the write.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         cause: String,
     },
-    /// The people in this decision log in through different realms, and it is not known who is who.
+    /// The people involved log in through different realms, and no aliases show that they are distinct.
     #[error(
         "{principal} logs in through a different realm than the others here; map the logins of one person to each other in \
          the identity settings of /"
     )]
     UnmappedIdentity {
-        /// Whom to map.
+        /// The principal that needs an alias.
         principal: Principal,
     },
-    /// People ask and review elsewhere.
+    /// The namespace does not accept requests and reviews through the caller's channel.
     #[error("{namespace} takes requests and reviews by {open} only")]
     ChannelClosed {
-        /// The namespace.
         namespace: NamespacePath,
-        /// What is open.
+        /// The channel that is open.
         open: String,
     },
-    /// A `ConfigNamespace` object says what this namespace is.
+    /// A `ConfigNamespace` object manages the namespace, so it cannot be changed over HTTP.
     #[error("{path} is managed by the ConfigNamespace object {owner}; change that object")]
     ManagedByKubernetes {
-        /// The namespace.
         path: NamespacePath,
         /// `kubernetes-namespace/name` of the object.
         owner: String,
     },
-    /// The namespace still holds something.
+    /// The namespace still has a key, a draft, an open request or a descendant.
     #[error("{path} is not empty: it has {occupant}")]
     NamespaceNotEmpty {
-        /// The namespace.
         path: NamespacePath,
         /// For example `the live key rate`.
         occupant: String,
     },
-    /// The namespace, schema or key has moved on.
+    /// The namespace, schema or content is not at the expected revision.
     #[error("{}", revision_mismatch_message(what, *actual, *expected))]
     RevisionMismatch {
-        /// What was to be changed.
+        /// The resource that was to be changed, for the message.
         what: String,
-        /// The revision it has, 0 for none.
+        /// The current revision; 0 if the resource does not exist.
         actual: u64,
-        /// The revision that was expected.
         expected: u64,
     },
     /// The key has no such draft.
     #[error("{key} has no such draft in {namespace}")]
-    DraftNotFound {
-        /// The namespace.
-        namespace: NamespacePath,
-        /// The key.
-        key: ConfigKey,
-    },
+    DraftNotFound { namespace: NamespacePath, key: ConfigKey },
     /// No such key, or it is deleted.
     #[error("{namespace} has no key {key}")]
-    KeyNotFound {
-        /// The namespace.
-        namespace: NamespacePath,
-        /// The key.
-        key: ConfigKey,
-    },
-    /// The version never was, or the retention has dropped it.
+    KeyNotFound { namespace: NamespacePath, key: ConfigKey },
+    /// The version never existed, or retention has dropped it.
     #[error("{key} has no retained version {version}")]
-    VersionNotFound {
-        /// The key.
-        key: ConfigKey,
-        /// The version.
-        version: u64,
-    },
-    /// An ancestor keeps the key for itself.
+    VersionNotFound { key: ConfigKey, version: u64 },
+    /// An ancestor has marked the key as `final`.
     #[error("{key} is final in {ancestor}; no namespace below may have it")]
-    FinalKey {
-        /// The key.
-        key: ConfigKey,
-        /// Where it is final.
-        ancestor: NamespacePath,
-    },
-    /// The change would break the schema where it holds now.
+    FinalKey { key: ConfigKey, ancestor: NamespacePath },
+    /// The change would violate a schema that applies to it.
     #[error("the schema does not allow it (violations: {})", violations.len())]
-    ValidationFailed {
-        /// What would be broken.
-        violations: Vec<Violation>,
-    },
+    ValidationFailed { violations: Vec<Violation> },
     /// The change has warnings, and the workflow denies them.
     #[error("workflow.warnings is deny: {}", Warning::summary(warnings))]
-    WarningsDenied {
-        /// The warnings.
-        warnings: Vec<Warning>,
-    },
-    /// What the leader looked at has changed since: it judges again.
+    WarningsDenied { warnings: Vec<Warning> },
+    /// The state that the leader validated has changed since. The leader validates again and retries.
     #[error("the namespace changed while its schema was evaluated; try again")]
     VerdictOutdated,
-    /// A plain secret in an object is in too many places already.
+    /// A Kubernetes object contains a secret in plain text, which exposes it in too many places.
     #[error(
         "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
          /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Replace the secret that was in the object"
     )]
-    PlainSecretInObject {
-        /// The key.
-        key: ConfigKey,
-    },
-    /// A secret that would enter the log as it is.
+    PlainSecretInObject { key: ConfigKey },
+    /// A secret would enter the log unencrypted.
     #[error("{key} is a secret, and {}", if *is_stored { STORED_IN_PLAIN_TEXT } else { NO_SEALING_KEY })]
     NotSealed {
-        /// The key.
         key: ConfigKey,
-        /// True if the value is that of a request, draft or version from before the key became a secret.
+        /// True if the value comes from a request, draft or version that predates the key becoming a secret.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_stored: bool,
     },
     /// No such revision of a schema.
     #[error("there is no revision {revision} of schema {path}")]
-    SchemaNotFound {
-        /// The path.
-        path: NamespacePath,
-        /// The revision.
-        revision: u64,
-    },
-    /// Not enough people have approved by the policy of now.
+    SchemaNotFound { path: NamespacePath, revision: u64 },
+    /// The request has too few approvals under the current policy.
     #[error("{counted} approvals count, {required} are needed{}", if *needs_admin { ADMIN_NEEDED } else { "" })]
     NotEnoughApprovals {
-        /// How many count.
+        /// The approvals that currently count.
         counted: u8,
-        /// How many are needed.
         required: u8,
         /// True if the approval of an admin is missing.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         needs_admin: bool,
     },
-    /// The API key has ended, or its scope does not reach there.
+    /// The API key has expired or was revoked, or its scope does not allow the write.
     #[error("{principal} cannot be used for this: {detail}")]
-    KeyNotAccepted {
-        /// The key.
-        principal: Principal,
-        /// Why.
-        detail: String,
-    },
-    /// The name is taken by another key, for ever.
+    KeyNotAccepted { principal: Principal, detail: String },
+    /// API key names are never reused, even after revocation.
     #[error("an API key {name} was issued before; names are never used again")]
-    ApiKeyNameTaken {
-        /// The name.
-        name: String,
-    },
+    ApiKeyNameTaken { name: String },
     /// No such API key.
     #[error("there is no API key {name}")]
-    ApiKeyNotFound {
-        /// The name.
-        name: String,
-    },
-    /// The idempotency key was used for another call.
+    ApiKeyNotFound { name: String },
+    /// The idempotency key was already used for a different write.
     #[error("the idempotency key was used for another call")]
     IdempotencyKeyReused,
-    /// Only who asked for it takes it back.
+    /// Only the requester may withdraw a request.
     #[error("only {requester} may withdraw this request, not {principal}")]
     NotRequester {
-        /// Who tried.
+        /// The caller who tried to withdraw it.
         principal: Principal,
-        /// Who asked.
         requester: Principal,
     },
     /// A freeze, or the request's schedule, does not allow publishing now.
     #[error("cannot publish now: {detail}")]
     Frozen {
-        /// What holds it, and until when.
+        /// The freeze or schedule, and when it ends.
         detail: String,
     },
-    /// The request has no undo that could be used now.
+    /// The request cannot be undone now.
     #[error("cannot undo the request: {detail}")]
     UndoUnavailable {
-        /// Why, and what to do instead.
+        /// The reason, and what to do instead.
         detail: String,
     },
 }
@@ -390,7 +306,7 @@ fn approval_required_message(namespace: &NamespacePath, cause: &str) -> String {
     }
 }
 
-/// Why `what` is not at the revision that a caller expected: 0 stands for "is not there".
+/// Formats `RevisionMismatch`. Revision 0 means that the resource does not exist.
 fn revision_mismatch_message(what: &str, actual: u64, expected: u64) -> String {
     match (actual, expected) {
         (_, 0) => format!("{what} exists already; read it, and change what is there"),

@@ -1,4 +1,4 @@
-//! Commands about the cluster as a whole: how it begins, who can log in, and whose stamps it trusts.
+//! The cluster-wide commands: bootstrap, governance, identity settings and stamp keys.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,77 +24,75 @@ pub struct InitialiseCluster {
     pub root_admins: Vec<Principal>,
     /// Workflow floor of `/`.
     pub workflow: Workflow,
-    /// How long superseded versions stay where no namespace says it; none: for ever.
+    /// How long superseded versions are kept, unless a namespace overrides it. `None` keeps them forever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history_retention: Option<HistoryRetention>,
-    /// First key of the admission service; none only where nothing is ever stamped (`confman-node dev`).
+    /// Admission's first key. `None` only if nothing is ever stamped, as in `confman-node dev`.
     pub stamp_key: Option<StampKey>,
-    /// What can authenticate a person besides a stamp, and who is one.
+    /// How logins other than stamps are authenticated, and which logins count as people.
     #[serde(default)]
     pub identity: Identity,
     /// Which other Kubernetes namespaces may declare which paths.
     #[serde(default, skip_serializing_if = "Delegations::is_empty")]
     pub delegations: Delegations,
-    /// The cluster version to start at, from 3 on; none: the lowest that the other fields need.
+    /// The cluster version to start at, if 3 or later. `None` uses the lowest that the other fields need.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u16>,
 }
 
 impl InitialiseCluster {
-    /// The cluster version that it needs, and that the cluster begins at.
+    /// The cluster version that this command needs, which the new cluster starts at.
     pub fn cluster_version(&self) -> u16 {
         let needed = self.identity.cluster_version().max(self.workflow.cluster_version());
         needed.max(self.initial_version.unwrap_or(needed))
     }
 }
 
-/// Adds `key`, vouched for by the current key that signed the statement.
+/// Registers a stamp key that a current key has signed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RegisterStampKey {
-    /// The new key, signed by a current one.
     pub key: Signed<StampKeyStatement>,
 }
 
-/// Ends a stamp key now, on the order of another, current one.
+/// Retires a stamp key immediately. Another current key must sign the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RetireStampKey {
-    /// Names the key.
+    /// The signed statement that names the key to retire.
     pub order: Signed<KeyRetirementStatement>,
 }
 
 impl RetireStampKey {
-    /// The cluster version that it needs.
+    /// The cluster version that introduced this command.
     pub const CLUSTER_VERSION: u16 = 2;
 }
 
-/// Changes what governs the cluster as a whole, from its `ConfmanCluster` object. What loosens it becomes a request on `/`.
+/// Changes the cluster-wide governance from the `ConfmanCluster` object. A loosening opens a governance request on `/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GovernCluster {
-    /// All of it.
+    /// The complete desired governance.
     pub governance: ClusterGovernance,
-    /// Who asked for it: an admin of `/`. Its path is `/`, its digest [`ClusterGovernance::digest`].
+    /// A root admin's stamp for the path `/` and the digest [`ClusterGovernance::digest`].
     pub stamp: Signed<GovernanceStatement>,
 }
 
-/// Changes what can authenticate a person. Other than adding an alias it becomes a request on `/`.
+/// Changes the identity settings, through a governance request on `/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SetIdentity {
-    /// Who: an admin of `/`.
+    /// Must be a root admin.
     pub actor: Actor,
-    /// All of it.
+    /// The complete new settings.
     pub identity: Identity,
 }
 
-/// Adds a stamp key that none of the present ones has signed. It becomes a request on `/`, which another admin decides.
+/// Adds a stamp key that no current key has signed, through a request on `/` that a second admin must approve.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AddStampKey {
-    /// Who: an admin of `/`, logged in to a node.
+    /// Must be a root admin who is logged in to a node.
     pub actor: Actor,
-    /// The key.
     pub key: StampKey,
 }

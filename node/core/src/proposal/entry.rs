@@ -1,4 +1,4 @@
-//! Commands about keys: their values, their drafts, and what is said of them.
+//! The commands on a key's value, draft and metadata.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,33 +13,29 @@ use crate::verdict::Verdict;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutEntry {
-    /// Who writes.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// The new value.
     pub value: ConfigValue,
-    /// What the caller saw.
+    /// The precondition on the live value.
     pub expected: Precondition,
-    /// What the schemas say about it; none where none holds.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
 
-/// What must hold of the present value or row for a write to happen (RFC 9110, section 13.1).
+/// A condition on the current value or row that must be true for a write to happen (RFC 9110, section 13.1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Precondition {
-    /// Nothing.
+    /// No condition.
     #[default]
     Any,
-    /// There is one (`If-Match: *`).
+    /// The value must exist (`If-Match: *`).
     Present,
-    /// There is none (`If-None-Match: *`).
+    /// The value must not exist (`If-None-Match: *`).
     Absent,
-    /// It has this digest (`If-Match`).
+    /// The value must have this digest (`If-Match`).
     Digest(Digest),
 }
 
@@ -47,15 +43,12 @@ pub enum Precondition {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeleteEntry {
-    /// Who deletes.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// What the caller saw.
+    /// The precondition on the live value.
     pub expected: Precondition,
-    /// What the schemas say about it; none where none holds.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
@@ -64,83 +57,69 @@ pub struct DeleteEntry {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutDraft {
-    /// Who writes.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// The value; may break the schema, but is sealed where the schema asks for it.
+    /// May violate the schema, but is encrypted if the schema requires that.
     pub value: ConfigValue,
-    /// What the caller saw.
+    /// The precondition on the current draft.
     pub expected: Precondition,
-    /// What the schemas say about it: only the rules count; none where none holds.
+    /// The leader's schema validation result, of which only the key rules are used; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
 
-/// Throws the draft of one key away.
+/// Deletes the draft of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeleteDraft {
-    /// Who.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// What the caller saw.
+    /// The precondition on the current draft.
     pub expected: Precondition,
 }
 
-/// Goes back to a retained version.
+/// Rolls a key back to a retained version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RollBackEntry {
-    /// Who.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// The version to go back to.
     pub to_version: u64,
-    /// Why, at most 2 KiB.
+    /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
-    /// What the schemas say about it; none where none holds.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
 
-/// Says something about a key beside its value. Clearing `final` or a pin becomes a request.
+/// Updates a key's metadata. Clearing `final` or removing a pin opens a governance request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DescribeEntry {
-    /// Who.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key; it has or had a version.
+    /// The key must have, or have had, a version.
     pub key: ConfigKey,
-    /// All that is said about it.
+    /// The complete new metadata.
     pub meta: EntryMeta,
-    /// What must hold of what was said before, by its canonical digest; there is always something, if only that nothing is said.
+    /// The precondition on the canonical digest of the current metadata. Empty metadata counts as present.
     pub expected: Precondition,
     /// The leader's validation of a change of `final`, from cluster version 3 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verdict: Option<Verdict>,
 }
 
-/// Notes that a live value is older than its schema allows. Once a version: a repeat, or another live version, changes
-/// nothing. What the schema says is for the proposing leader to know.
+/// Records that a live value is due for rotation. A duplicate, or a version that is no longer live, changes nothing.
+/// Only the proposing leader evaluates the schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NoteRotation {
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// The key.
     pub key: ConfigKey,
-    /// The version that is live and too old.
+    /// The live version that is due.
     pub version: u64,
 }

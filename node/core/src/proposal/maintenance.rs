@@ -1,4 +1,4 @@
-//! Commands by which a cluster looks after itself: nobody asks for them, and nothing that people govern changes.
+//! The maintenance commands, which the nodes issue themselves: recovery, divergence checks and version upgrades.
 
 use std::collections::BTreeMap;
 
@@ -8,50 +8,50 @@ use crate::cluster::{RecoveryCause, StampKey};
 use crate::digest::Digest;
 use crate::ids::ClusterId;
 
-/// Makes a new cluster of what another one has left: the last entry of a log that no other replica shares.
+/// Turns the state of a lost cluster into a new cluster. It is appended to a log that no other replica shares.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RecoverCluster {
-    /// Identity of the new cluster.
+    /// The new cluster's ID.
     pub cluster_id: ClusterId,
-    /// Last log entry of the lost one that is kept.
+    /// The last log index that is kept from the lost cluster.
     pub kept_index: u64,
-    /// What is left.
+    /// Whether the state comes from a volume or a backup.
     pub cause: RecoveryCause,
-    /// Stamp keys that it believes besides those of the lost one: where that was, others may have signed.
+    /// Stamp keys to trust in addition to the lost cluster's, since admission may use other keys now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stamp_keys: Vec<StampKey>,
 }
 
-/// Has every replica take note of what it has come to at this entry, and compare what it had come to before.
+/// Makes every replica take a checkpoint at this entry, and compare its previous checkpoint to detect divergence.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct CompareReplicas {
-    /// What a majority of the members had noted at the comparison before; none at the first.
+    /// The previous checkpoint that a quorum of the members reported; `None` for the first comparison.
     pub agreed: Option<Checkpoint>,
-    /// Up to which committed entry each member, by its node id, is known to have the log on its disk. One that comes back with
-    /// less has forgotten, and every other member can tell.
+    /// By node ID, the committed index up to which each member is known to have the log on disk. This lets any member
+    /// detect one that restarts with less and so has lost data.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kept: BTreeMap<u64, u64>,
 }
 
-/// What a replica has come to.
+/// A replica's rolling hash at a divergence check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Checkpoint {
     /// Log index of the comparison.
     pub index: u64,
-    /// Rolling hash of everything that was applied since the comparison before.
+    /// Rolling hash of everything applied since the previous comparison.
     pub hash: Digest,
-    /// Version of the program that applied all of it; another may write the same in another form.
+    /// The binary version that applied these entries. Another version may encode the same state differently.
     pub version: String,
 }
 
-/// Raises the cluster version. Offered once every member has said that its program supports it; one that does not stops
-/// here, and no member can go back to a program that does not.
+/// Raises the cluster version. Proposed once every member reports support for it. A member without support stops at
+/// this entry, so none can be downgraded afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RaiseClusterVersion {
-    /// The new one; a lower one than there is changes nothing.
+    /// The new version. A lower one than the current is a no-op.
     pub to: u16,
 }

@@ -1,4 +1,4 @@
-//! Commands about publish requests: asking, reviewing, and taking back.
+//! The commands on publish requests: submitting, reviewing, withdrawing, publishing and undoing.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,20 +9,18 @@ use crate::publish_request::RequestSpec;
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
-/// Opens a publish request in the name of an authenticated caller.
+/// Opens a publish request for a caller authenticated over HTTP.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OpenRequest {
-    /// Who asks.
     pub actor: Actor,
-    /// Config namespace of the key.
     pub namespace: NamespacePath,
-    /// What for; `namespaceRef` is the path.
+    /// The requested changes. Its `namespaceRef` is the path.
     pub spec: RequestSpec,
-    /// The rejected or withdrawn request that this one tries again.
+    /// The rejected, withdrawn or superseded request that this one replaces.
     #[serde(default)]
     pub resubmits: Option<RequestId>,
-    /// What the schemas say about it; none where none holds.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
@@ -35,9 +33,9 @@ pub struct SubmitRequest {
     pub request_id: RequestId,
     /// The spec as stored by the API server, without `requestedBy`.
     pub spec: RequestSpec,
-    /// Who created the object, signed by admission; binds the spec by its digest.
+    /// The stamp of the user who created the object. It binds `spec` by its digest.
     pub requester: Signed<RequesterStatement>,
-    /// What the schemas say about it; none where none holds.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
@@ -46,45 +44,40 @@ pub struct SubmitRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReviewRequest {
-    /// The request under review.
     pub request_id: RequestId,
-    /// Who decided what on which digest.
     pub review: Review,
-    /// What the schemas say about the change, of an approval that may publish; none where none holds.
+    /// The leader's schema validation result, for a review that may publish; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
 
-/// Who decided what, and how that is known.
+/// A review, by how its reviewer was authenticated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Review {
-    /// Signed by admission.
+    /// From a Kubernetes object, signed by admission.
     Stamped(Box<Signed<ReviewStatement>>),
-    /// By an authenticated caller.
+    /// From a caller authenticated over HTTP.
     Authenticated(AuthenticatedReview),
 }
 
-/// The review of an authenticated caller; the command says what they decided.
+/// A review over HTTP. The enclosing `Command` variant gives the decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuthenticatedReview {
-    /// Who.
     pub actor: Actor,
     /// Content digest under review.
     pub digest: Digest,
-    /// Why, at most 2 KiB.
+    /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
 }
 
-/// Ends a pending request without a decision.
+/// Closes an open request without a decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WithdrawRequest {
-    /// The request to end.
     pub request_id: RequestId,
-    /// Why it ends.
     pub cause: WithdrawCause,
 }
 
@@ -92,24 +85,23 @@ pub struct WithdrawRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WithdrawCause {
-    /// The requester said so in a stamped review with decision `Withdraw`.
+    /// The requester withdrew it with a stamped review whose decision is `Withdraw`.
     ByRequester(Box<Signed<ReviewStatement>>),
-    /// The requester said so as an authenticated caller.
+    /// The requester withdrew it over HTTP.
     ByActor(AuthenticatedReview),
     /// The `PublishRequest` object with this UID no longer exists.
     ObjectDeleted,
 }
 
-/// Publishes an approved request whose hold has ended. The leader proposes it.
+/// Publishes an approved request whose hold has expired. The leader proposes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PublishHeld {
-    /// The request.
     pub request_id: RequestId,
-    /// What the schemas say about the change; none where none applies.
+    /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
-    /// Why the leader could give no verdict. It ends the request.
+    /// Why the leader could not validate the request. If set, the request is superseded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
 }
@@ -118,11 +110,9 @@ pub struct PublishHeld {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UndoRollout {
-    /// The request.
     pub request_id: RequestId,
-    /// What failed.
     pub rollout: FailedRollout,
-    /// What the schemas say about the restored values; none where none applies.
+    /// The leader's schema validation result for the restored values; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
@@ -131,7 +121,7 @@ pub struct UndoRollout {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct FailedRollout {
-    /// The namespace whose projection was rolled out. Only a request of this very namespace is undone.
+    /// The namespace whose projection was rolled out. Only a request in exactly this namespace can be undone.
     pub namespace: NamespacePath,
     /// Digest of the request.
     pub digest: Digest,

@@ -13,13 +13,11 @@ use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
 
-/// What a requester asks for one key.
+/// The requested change to one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyChange {
-    /// The key.
     pub key: ConfigKey,
-    /// What to do with it.
     pub operation: Operation,
     /// The new value of a `Put`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,7 +34,7 @@ pub struct KeyChange {
 }
 
 impl KeyChange {
-    /// Restores `version` of a key, or deletes the key if that is 0, provided that `live` is its live version.
+    /// A change that restores `version`, or deletes the key if that is 0, provided that `live` is the live version.
     pub fn restoring(key: ConfigKey, version: u64, live: u64) -> Self {
         let to_version = (version > 0).then_some(version);
         Self {
@@ -53,9 +51,7 @@ impl KeyChange {
 /// A [`KeyChange`] that borrows its key and value.
 #[derive(Clone, Copy, Debug)]
 pub struct KeyChangeRef<'a> {
-    /// The key.
     pub key: &'a ConfigKey,
-    /// What to do with it.
     pub operation: Operation,
     /// The new value of a `Put`.
     pub value: Option<&'a ConfigValue>,
@@ -67,7 +63,7 @@ pub struct KeyChangeRef<'a> {
     pub draft: Option<Digest>,
 }
 
-/// What the cluster found for one key of a change set.
+/// The state of one key of a change set, recorded at submission.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyState {
@@ -78,9 +74,9 @@ pub struct KeyState {
     pub base_version: u64,
     /// Whether diffs hide the value.
     pub is_sensitive: bool,
-    /// The key already was as requested. It gets no new version, but its base must not move either.
+    /// True if the key already had the requested value. It gets no new version, but its base must still not change.
     pub is_unchanged: bool,
-    /// The version that it published or found.
+    /// The version that the request published or found live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<u64>,
 }
@@ -88,15 +84,13 @@ pub struct KeyState {
 /// One key of a submitted request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestedChange<'a> {
-    /// The key.
     pub key: &'a ConfigKey,
-    /// What is done to it.
     pub operation: Operation,
     /// The version that a rollback restores.
     pub to_version: Option<u64>,
     /// The live version that the requester expected.
     pub expected_version: Option<u64>,
-    /// The value that goes live; none for a deletion.
+    /// The value to publish; `None` for a deletion.
     pub value: Option<&'a ConfigValue>,
     /// See [`KeyState::base_version`].
     pub base_version: u64,
@@ -109,7 +103,7 @@ pub struct RequestedChange<'a> {
 }
 
 impl<'a> RequestedChange<'a> {
-    /// Whether its value is shown to nobody.
+    /// Returns whether the value must be masked.
     pub fn is_hidden(&self) -> bool {
         self.is_sensitive || self.value.is_some_and(|value| value.protection().is_some())
     }
@@ -127,7 +121,7 @@ impl<'a> RequestedChange<'a> {
     }
 }
 
-/// What the approval of a change set binds to: the content digests of the keys that it changes, in order.
+/// The digest that an approval of a change set binds to, computed from the ordered content digests of its changed keys.
 pub fn change_set_digest(contents: &[Digest]) -> Digest {
     #[derive(Serialize)]
     struct ChangeSet<'a> {
@@ -137,14 +131,13 @@ pub fn change_set_digest(contents: &[Digest]) -> Digest {
 }
 
 impl RequestSpec {
-    /// Most keys of a request.
     pub const MAX_KEYS: usize = 2_000;
-    /// Most bytes of all values of a change set, including those of drafts and earlier versions.
+    /// Maximum total size of a change set's values, including those from drafts and earlier versions.
     pub const MAX_SET_BYTES: usize = 4 * 1024 * 1024;
-    /// Most bytes of all values that one `PublishRequest` object holds.
+    /// Maximum total size of the values in one `PublishRequest` object.
     pub const MAX_OBJECT_BYTES: usize = 1024 * 1024;
 
-    /// A spec for `changes`, without a reason; none if there is no change.
+    /// Builds a spec without a reason from `changes`, or returns `None` if there are none.
     pub fn from_changes(namespace_ref: String, changes: impl IntoIterator<Item = KeyChange>) -> Option<Self> {
         let mut changes = changes.into_iter();
         let first = changes.next()?;
@@ -164,7 +157,7 @@ impl RequestSpec {
         })
     }
 
-    /// The cluster version that it needs.
+    /// The minimum cluster version that supports this spec.
     pub(crate) fn cluster_version(&self) -> u16 {
         if self.expected_revision.is_some() {
             return EFFECTIVE_VIEWS;
@@ -173,7 +166,7 @@ impl RequestSpec {
         key_versions.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
     }
 
-    /// True if it has more than one key.
+    /// Returns whether this is a change set, that is, has more than one key.
     pub fn is_set(&self) -> bool {
         !self.more.is_empty()
     }
@@ -211,7 +204,6 @@ impl RequestSpec {
         }))
     }
 
-    /// Every key.
     pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {
         std::iter::once(&self.key).chain(self.more.iter().map(|change| &change.key))
     }
@@ -231,12 +223,12 @@ impl RequestSpec {
 }
 
 impl PublishRequest {
-    /// True if it has more than one key.
+    /// Returns whether this is a change set, that is, has more than one key.
     pub fn is_set(&self) -> bool {
         !self.key_states.is_empty()
     }
 
-    /// Every key, in the requester's order; none for a governance change.
+    /// Every change, in the requester's order. Empty for a governance request.
     pub fn changes(&self) -> impl Iterator<Item = RequestedChange<'_>> {
         let requested = self.spec().into_iter().flat_map(RequestSpec::change_refs);
         requested.enumerate().map(|(index, requested)| {
@@ -258,12 +250,12 @@ impl PublishRequest {
         })
     }
 
-    /// The keys that get a new version when it is published.
+    /// The changes that create a new version when the request is published.
     pub fn effective_changes(&self) -> impl Iterator<Item = RequestedChange<'_>> {
         self.changes().filter(|change| !change.is_unchanged)
     }
 
-    /// The changes that undo it, once it is published, provided that none of its keys has changed since.
+    /// The changes that undo this published request, provided that none of its keys has changed since.
     pub fn inverse(&self) -> impl Iterator<Item = KeyChange> {
         self.effective_changes().filter_map(|change| {
             let published = change
@@ -274,7 +266,7 @@ impl PublishRequest {
         })
     }
 
-    /// Stores what was found for each key, in order.
+    /// Stores the state of each key, in order. A single key uses the request's own fields instead of `key_states`.
     pub(crate) fn set_key_states(&mut self, mut states: Vec<KeyState>) {
         self.is_sensitive = states.iter().any(|state| state.is_sensitive);
         if states.len() > 1 {
@@ -295,7 +287,7 @@ impl PublishRequest {
         }
     }
 
-    /// The digest that approvals of its changes bind to.
+    /// The digest that approvals bind to, which covers the changes and the terms.
     pub(crate) fn digest_of_changes(&self, cluster_id: &ClusterId) -> Digest {
         let contents = self
             .effective_changes()

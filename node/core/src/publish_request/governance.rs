@@ -1,4 +1,4 @@
-//! Changes of governance that wait for others, since they loosen it.
+//! The payloads of governance requests: changes that loosen governance and so wait for approval.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,29 +10,28 @@ use crate::ids::{ClusterId, ConfigKey, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{Claim, NamespaceSettings};
 
-/// A change that loosens governance, and so needs others to agree.
+/// A governance change that needs approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum GovernanceChange {
-    /// The settings of the namespace.
+    /// New settings for the namespace.
     Settings(SettingsChange),
-    /// `final` or a pin of a key.
+    /// New metadata for a key, such as `final` or its pins.
     Entry {
-        /// The key.
         key: ConfigKey,
-        /// What is said about it from then on.
+        /// The complete new metadata.
         meta: EntryMeta,
     },
-    /// What can authenticate a person; of `/` only.
+    /// New identity settings; only on `/`.
     Identity(Identity),
-    /// One stamp key more; of `/` only.
+    /// An additional stamp key; only on `/`.
     StampKey(StampKey),
-    /// What governs the cluster as a whole; of `/` only.
+    /// New cluster-wide governance; only on `/`.
     Cluster(ClusterChange),
 }
 
 impl GovernanceChange {
-    /// The identity rules that it would put in force.
+    /// The identity settings that this change would apply, if any.
     pub fn identity(&self) -> Option<&Identity> {
         match self {
             Self::Identity(identity) => Some(identity),
@@ -41,7 +40,7 @@ impl GovernanceChange {
         }
     }
 
-    /// Digest of the governance stamp of the object that asked; none where none did.
+    /// Digest of the requesting object's governance stamp; `None` if no object made the request.
     pub fn governance_stamp(&self) -> Option<Digest> {
         match self {
             Self::Settings(change) => change.governance_stamp,
@@ -50,7 +49,7 @@ impl GovernanceChange {
         }
     }
 
-    /// When that stamp was made.
+    /// The time of the governance stamp.
     pub fn stamped_at(&self) -> Option<Timestamp> {
         match self {
             Self::Settings(change) => change.stamped_at,
@@ -59,7 +58,7 @@ impl GovernanceChange {
         }
     }
 
-    /// What it loosens, of settings that somebody may edit and ask for again.
+    /// The loosenings of a settings or cluster change, which can be edited and resubmitted. Empty for other changes.
     pub fn loosened(&self) -> &[Loosening] {
         match self {
             Self::Settings(change) => &change.loosened,
@@ -69,42 +68,41 @@ impl GovernanceChange {
     }
 }
 
-/// What a `ConfmanCluster` object asks for.
+/// The cluster-wide governance that a `ConfmanCluster` object requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterChange {
-    /// The cluster: the UID of the object.
+    /// Identifies the object by its UID.
     pub cluster_id: ClusterId,
-    /// All that governs it from then on.
+    /// The complete new governance.
     pub governance: ClusterGovernance,
-    /// Digest of its stamp.
+    /// Digest of the object's stamp.
     pub governance_stamp: Digest,
-    /// When that was made.
+    /// The time of the stamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamped_at: Option<Timestamp>,
-    /// In a line: what it loosens.
+    /// A one-line summary of `loosened`.
     pub loosens: String,
-    /// The same one by one, and whose words it is.
+    /// The individual loosenings, with their authors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub loosened: Vec<Loosening>,
 }
 
-/// New settings of a namespace, and what they come from.
+/// Requested settings for a namespace, and the object that they come from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SettingsChange {
-    /// The settings.
     pub settings: NamespaceSettings,
-    /// The object that asked; none over HTTP.
+    /// The requesting object; `None` over HTTP.
     pub claim: Option<Claim>,
-    /// Digest of its governance stamp.
+    /// Digest of the object's governance stamp.
     pub governance_stamp: Option<Digest>,
-    /// When that was made.
+    /// The time of the stamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamped_at: Option<Timestamp>,
-    /// In a line: what it loosens.
+    /// A one-line summary of `loosened`.
     pub loosens: String,
-    /// The same one by one, and whose words it is.
+    /// The individual loosenings, with their authors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub loosened: Vec<Loosening>,
 }

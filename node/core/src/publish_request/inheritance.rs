@@ -17,20 +17,22 @@ pub struct Inheritance {
     /// The inherited value that each deletion reveals and each new override replaces: at submission, then at publication.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub inherited: BTreeMap<ConfigKey, Origin>,
-    /// Digest of the values that it would reveal at submission by changing `final` or `inherit`, or by deleting a final key.
+    /// Digest of the values that the request would reveal, as of submission, by changing `final` or `inherit` or
+    /// deleting a final key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revealed: Option<Digest>,
-    /// The descendants that it was found to reach in spite of their own values, at any decision so far.
+    /// The descendants that the request affects despite their own values, accumulated over all decisions so far.
     #[serde(skip_serializing_if = "OverrideImpact::is_empty")]
     pub reach: OverrideImpact,
-    /// A governance change needs more approvals than usual because of the values that it changes. Publishers may give those.
+    /// True if a governance change needs extra approvals because of the values that it changes. Publishers may give the
+    /// extra ones.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub counts_publishers: bool,
 }
 
 impl PublishRequest {
-    /// True if publishers may approve it, but admins must be among the approvers: a value that would take effect as `final` over
-    /// a descendant's, or a governance change of values that need several approvals.
+    /// Returns whether admins must be among the approvers although publishers may approve too. That applies to a final
+    /// value that overrides a descendant's, and to a governance change of values that need several approvals.
     pub fn needs_admin(&self) -> bool {
         self.inheritance.as_ref().is_some_and(|recorded| {
             recorded.counts_publishers || (self.spec().is_some() && !recorded.reach.overridden.is_empty())

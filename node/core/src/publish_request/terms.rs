@@ -8,28 +8,29 @@ use crate::ids::{LogPosition, Period, Timestamp};
 use crate::namespace::ConfigNamespace;
 use crate::principal::Principal;
 
-/// The terms of a request. They are part of its digest.
+/// A request's undo and scheduling options. They are part of its digest, so reviewers approve them with the values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Terms {
-    /// How long after publication one person may undo it. In a spec, none is the namespace's default and zero opts out.
+    /// How long after publication one person may undo the request. In a spec, `None` uses the namespace's default and
+    /// zero opts out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undo_window: Option<Period>,
-    /// Whether the operator may undo it when its rollout or watch fails.
+    /// Whether the operator may undo the request when its rollout or watch fails.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
-    /// It is not published before this time.
+    /// The earliest time to publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publish_at: Option<Timestamp>,
 }
 
 impl Terms {
-    /// True if it has none, like every request of cluster version 1.
+    /// Returns whether no term is set, as in every request at cluster version 1.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The digest of a request with these terms whose changes have the digest `content`.
+    /// Combines the `content` digest with these terms. Empty terms leave it unchanged.
     pub fn bind(self, content: Digest) -> Digest {
         #[derive(Serialize)]
         struct TermsDigestInput {
@@ -43,35 +44,33 @@ impl Terms {
     }
 }
 
-/// Who undid a published request.
+/// Who undid a published request, and when.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UndoRecord {
-    /// Its requester, a publisher or the operator.
+    /// The requester, a publisher or the operator.
     pub by: Principal,
     /// Proposal time.
     pub at: Timestamp,
-    /// Log position.
     pub position: LogPosition,
-    /// Why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
 
 impl PublishRequest {
-    /// When it was published; none unless it gave a key a new version.
+    /// When the request was published, or `None` if it has created no version.
     pub fn published_at(&self) -> Option<Timestamp> {
         let has_published = self.state == RequestState::Published && self.inverse().next().is_some();
         let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
         step.filter(|_| has_published).map(|step| step.at)
     }
 
-    /// True if it was published in an earlier namespace at the path of `namespace`, which has been deleted since.
+    /// Returns whether the request was published in an earlier, since deleted namespace at the same path.
     pub fn predates(&self, namespace: &ConfigNamespace) -> bool {
         self.published_at().is_some_and(|time| time < namespace.created_at)
     }
 
-    /// When its undo window ends in a namespace that now allows `longest`; none without one, and before publication.
+    /// When the undo window expires, if capped at `longest`. `None` without a window or before publication.
     pub fn undo_until(&self, longest: Period) -> Option<Timestamp> {
         Some(self.terms.undo_window?.min(longest).after(self.published_at()?))
     }

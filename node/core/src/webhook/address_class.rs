@@ -1,5 +1,5 @@
-//! What an IP address is for, by the IANA special-purpose address registries (RFC 6890) and the metadata services of the
-//! large clouds.
+//! Classifies IP addresses for the webhook egress rules, by the IANA special-purpose address registries (RFC 6890) and
+//! the metadata services of the large clouds.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -11,7 +11,7 @@ use ipnet::IpNet;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Network(IpNet);
 
-/// Text that is no CIDR.
+/// The error for text that is not a valid CIDR.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no network like 10.0.0.0/8 or fd00::/8, with no bit set behind the prefix")]
 pub struct NotANetwork(String);
@@ -21,7 +21,6 @@ impl Network {
         Self(IpNet::new_assert(address, prefix))
     }
 
-    /// True if `address` is in it.
     pub fn contains(&self, address: IpAddr) -> bool {
         self.0.contains(&address)
     }
@@ -33,9 +32,10 @@ impl FromStr for Network {
     fn from_str(text: &str) -> Result<Self, NotANetwork> {
         let invalid = || NotANetwork(text.chars().take(64).collect());
         let (address, prefix) = text.split_once('/').ok_or_else(invalid)?;
-        // Not the parser of `IpNet`, which takes leading zeros in an address.
+        // Avoid the parser of `IpNet`, which accepts leading zeros in an address.
         let address: IpAddr = address.parse().map_err(|_| invalid())?;
-        // As Kubernetes reads them: no sign, no leading zero, and an IPv4 network in its own form, in which it is compared.
+        // As in Kubernetes: no sign or leading zero in the prefix, and no IPv4-mapped form, since addresses are
+        // compared as IPv4.
         if prefix.starts_with(['+', '0']) && prefix != "0"
             || matches!(address, IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some())
         {
@@ -55,16 +55,16 @@ impl fmt::Display for Network {
     }
 }
 
-/// What an address is for.
+/// The class of an IP address, which decides whether a node may connect to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddressClass {
-    /// Anywhere on the Internet.
+    /// A public Internet address.
     Public,
-    /// Inside somebody's network; only where it was opened.
+    /// A private address; allowed only if its network is on the allowlist.
     Internal,
-    /// This machine; only in `dev`.
+    /// Allowed only in `dev` mode.
     Loopback,
-    /// Never: metadata services, link-local, multicast, unspecified, reserved.
+    /// Always forbidden: metadata services, and link-local, multicast, unspecified and reserved addresses.
     Never,
 }
 
@@ -78,7 +78,7 @@ const fn v6(high: u64, low: u64, prefix: u8) -> Network {
     Network::new(IpAddr::V6(Ipv6Addr::from_bits(bits)), prefix)
 }
 
-/// The first row that contains an address says what it is; an IPv4 address in no row is public.
+/// The first matching row gives an address's class. Unlisted IPv4 addresses are public.
 const IPV4_RANGES: [(Network, AddressClass); 20] = [
     (v4(0, 0, 0, 0, 8), AddressClass::Never), // "this network"; 0.0.0.0 connects to loopback
     (v4(127, 0, 0, 0, 8), AddressClass::Loopback),
@@ -102,7 +102,7 @@ const IPV4_RANGES: [(Network, AddressClass); 20] = [
     (v4(240, 0, 0, 0, 4), AddressClass::Never),  // reserved, broadcast
 ];
 
-/// As [`V4`]; an IPv6 address in no row is not in use and never connected to.
+/// Like [`IPV4_RANGES`], except that unlisted IPv6 addresses are unassigned and forbidden.
 const IPV6_RANGES: [(Network, AddressClass); 11] = [
     (v6(0, 0x1, 128), AddressClass::Loopback),
     (v6(0xfd00_0ec2_0000_0000, 0x254, 128), AddressClass::Never), // metadata service of AWS
@@ -121,8 +121,8 @@ const MAPPED: Network = v6(0, 0xffff_0000_0000, 96);
 const NAT64: Network = v6(0x0064_ff9b_0000_0000, 0, 96);
 const SIX_TO_FOUR: Network = v6(0x2002_0000_0000_0000, 0, 16);
 
-/// What `address` is for. One that carries an IPv4 address (mapped, NAT64, 6to4) is what that one is; it is returned in
-/// place of the carrier, so that allow-lists name it in one form.
+/// Classifies `address`. If it embeds an IPv4 address (mapped, NAT64, 6to4), that one is classified and returned
+/// instead, so that allowlists need only one form.
 pub fn classify(address: IpAddr) -> (IpAddr, AddressClass) {
     let embedded = match address {
         IpAddr::V4(address) => Some(address),
@@ -138,7 +138,7 @@ pub fn classify(address: IpAddr) -> (IpAddr, AddressClass) {
     (address, row.map_or(unlisted, |(_, class)| *class))
 }
 
-/// The 32 bits of `carrier` that end `from_end` bits before its end.
+/// Extracts the IPv4 address that ends `from_end` bits before the end of `ipv6`.
 fn embedded_ipv4(ipv6: Ipv6Addr, from_end: u32) -> Ipv4Addr {
     let [.., a, b, c, d] = (ipv6.to_bits() >> from_end).to_be_bytes();
     Ipv4Addr::new(a, b, c, d)

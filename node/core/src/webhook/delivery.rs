@@ -1,4 +1,4 @@
-//! One delivery of one event to one target, and when it is tried again.
+//! The delivery of one event to one target, and its retry schedule.
 
 use std::fmt;
 
@@ -9,48 +9,46 @@ use crate::ids::{NamespacePath, Timestamp};
 
 use super::{TargetName, WebhookEvent};
 
-/// An outbox row: one event on its way to one target.
+/// An outbox row: one event queued for one target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Delivery {
-    /// `msg_EVENT_DEPTH_TARGET`, where DEPTH is the number of segments of `namespace`: unique, and the same on every
-    /// attempt, so that receivers can drop repeats. At most [`Delivery::MAX_ID_BYTES`].
+    /// `msg_EVENT_DEPTH_TARGET`, where DEPTH is the number of segments of `namespace`. Unique and the same for every
+    /// attempt, so that receivers can deduplicate. At most [`Delivery::MAX_ID_BYTES`].
     pub id: String,
-    /// The namespace that configures the target; the event may be of one below it.
+    /// The namespace that configures the target. The event may come from a descendant.
     pub namespace: NamespacePath,
     /// Name of the target in `namespace`.
     pub target: TargetName,
-    /// Id of the event, which says what happened: that of an audit event, see [`crate::audit::AuditEvent::id_of`].
+    /// ID of the audit event to deliver; see [`crate::audit::AuditEvent::id_of`].
     pub event_id: String,
-    /// Kind of the event.
     pub event: WebhookEvent,
     /// Proposal time of the event.
     pub created_at: Timestamp,
     /// Attempts so far.
     pub attempts: u32,
-    /// When the next attempt is due; of no meaning once the state is final.
+    /// When the next attempt is due. Meaningless once the state is final.
     pub next_attempt_at: Timestamp,
-    /// What the last attempt ended with: a fixed text and a status, at most [`Delivery::MAX_RESULT_BYTES`], never
-    /// anything that the target said.
+    /// The last attempt's result, as fixed text and a status code; never content from the target. At most
+    /// [`Delivery::MAX_RESULT_BYTES`].
     pub last_result: Option<String>,
-    /// Where it stands.
     pub state: DeliveryState,
 }
 
-/// Where a delivery stands.
+/// The state of a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum DeliveryState {
-    /// Waits for its next attempt.
+    /// Waiting for the next attempt.
     Pending,
-    /// The target took it.
+    /// The target accepted it.
     Delivered,
-    /// Given up.
+    /// Abandoned; no further attempts are made.
     Dead,
 }
 
 impl DeliveryState {
-    /// True once nothing more is tried.
+    /// Returns whether no further attempt will be made.
     pub const fn is_final(self) -> bool {
         match self {
             Self::Pending => false,
@@ -59,31 +57,28 @@ impl DeliveryState {
     }
 }
 
-/// What one attempt ended with.
+/// The result of one delivery attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum DeliveryResult {
-    /// The target answered 2xx.
+    /// The target responded with 2xx.
     Delivered {
         /// HTTP status.
         status: u16,
     },
-    /// The target answered anything else; a redirect is not followed.
+    /// The target responded with another status. Redirects are not followed.
     Refused {
         /// HTTP status.
         status: u16,
-        /// `Retry-After` in seconds, where it was given.
+        /// The `Retry-After` header in seconds, if present.
         #[serde(default)]
         retry_after_s: Option<u32>,
     },
-    /// There was no answer.
-    Failed {
-        /// Why.
-        cause: FailureCause,
-    },
+    /// There was no response.
+    Failed { cause: FailureCause },
 }
 
-/// Why an attempt had no answer. The text form is stable.
+/// Why an attempt got no response. The text form is stable.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray, strum::IntoStaticStr,
 )]
@@ -94,22 +89,21 @@ pub enum FailureCause {
     TargetRemoved,
     /// The secret file is missing, malformed or not for this namespace.
     SecretUnusable,
-    /// The name of the host has no address.
+    /// DNS resolution found no address.
     NameUnresolved,
-    /// The host has an address that must not be connected to.
+    /// The host resolves to an address that the egress rules forbid.
     AddressForbidden,
-    /// No connection.
+    /// The connection could not be established.
     ConnectFailed,
     /// TLS failed: most often the certificate is not trusted.
     TlsFailed,
-    /// Too slow.
+    /// The target did not respond in time.
     TimedOut,
-    /// The connection broke, or the answer was not HTTP.
+    /// The connection broke, or the response was not HTTP.
     AnswerBroken,
 }
 
 impl FailureCause {
-    /// Every cause.
     pub const ALL: [Self; 8] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
@@ -138,12 +132,10 @@ impl fmt::Display for DeliveryResult {
 }
 
 impl Delivery {
-    /// Longest id in bytes.
     pub const MAX_ID_BYTES: usize = 160;
-    /// Longest last result in bytes.
     pub const MAX_RESULT_BYTES: usize = 256;
-    /// Pauses after the first, second, … failed attempt in seconds: about three days in all, as Standard Webhooks 1.0
-    /// recommends. The attempt after the last pause is the last.
+    /// Backoff in seconds after each failed attempt: about three days in total, as Standard Webhooks 1.0 recommends.
+    /// The attempt after the last delay is final.
     pub const RETRY_DELAYS_S: [u32; 9] = [
         5,
         5 * 60,
@@ -155,11 +147,10 @@ impl Delivery {
         20 * 3600,
         24 * 3600,
     ];
-    /// Most attempts.
     pub const MAX_ATTEMPTS: u32 = 10;
-    /// Longest pause that a target may ask for by `Retry-After`, in seconds.
+    /// Maximum delay that a target may request with `Retry-After`, in seconds.
     pub const MAX_RETRY_AFTER_S: u32 = 24 * 3600;
-    /// How much jitter may lengthen a pause: a quarter of it.
+    /// Jitter lengthens a delay by at most the delay divided by this.
     pub const JITTER_SHARE: i64 = 4;
 
     pub(super) fn new(
@@ -184,10 +175,10 @@ impl Delivery {
         }
     }
 
-    /// The delivery after one more attempt that ended at `at`; one that is final stays as it is.
+    /// Returns the delivery after an attempt that finished at `at`. A delivery in a final state is unchanged.
     ///
-    /// `jitter_permille` (0 to 1000, more counts as 1000) lengthens the pause by up to a quarter, so that targets that
-    /// failed together are not tried together.
+    /// `jitter_permille` (capped at 1000) lengthens the delay by up to a quarter, so that targets that failed together
+    /// are not retried together.
     #[must_use]
     pub fn after_attempt(self, result: DeliveryResult, at: Timestamp, jitter_permille: u16) -> Self {
         if self.state.is_final() {

@@ -1,4 +1,5 @@
-//! Further headers of a target's messages: none that frames or signs a message, and no credential that viewers could read.
+//! Validates a webhook target's extra headers. They may not affect framing or signing, or expose a credential to
+//! viewers.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +13,15 @@ use super::{WebhookError, WebhookUrl};
 pub struct WebhookHeaders(BTreeMap<String, String>);
 
 impl WebhookHeaders {
-    /// Most headers of one target.
+    /// Maximum headers per target.
     pub const MAX: usize = 16;
-    /// Longest name in bytes.
     pub const MAX_NAME_BYTES: usize = 64;
-    /// Longest value in bytes.
     pub const MAX_VALUE_BYTES: usize = 1024;
 
-    /// Checks headers as people write them.
+    /// Validates user-supplied headers and converts their names to lower case.
     ///
     /// # Errors
-    /// [`WebhookError::TooManyHeaders`] and [`WebhookError::Header`], which never repeats a value.
+    /// [`WebhookError::TooManyHeaders`] and [`WebhookError::Header`], which never contains a value.
     pub fn parse(given: BTreeMap<String, String>) -> Result<Self, WebhookError> {
         let (actual, limit) = (given.len(), Self::MAX);
         if actual > limit {
@@ -44,12 +43,11 @@ impl WebhookHeaders {
         Ok(Self(headers))
     }
 
-    /// True without headers.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Names and values, still with [`WebhookUrl::SECRET`] in them.
+    /// The names and values, with [`WebhookUrl::SECRET`] not yet substituted.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }

@@ -1,53 +1,51 @@
-//! How deliveries to one target went: what waits, and what is left of a delivery once it is finished.
+//! Delivery statistics per webhook target: the queue length, and the totals that remain after deliveries are removed.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Delivery, DeliveryResult, DeliveryState, TargetName};
 use crate::ids::{NamespacePath, Timestamp};
 
-/// One target's record.
+/// The delivery statistics of one webhook target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TargetHealth {
     /// The namespace that configures the target.
     pub namespace: NamespacePath,
-    /// Its name.
     pub target: TargetName,
-    /// Deliveries that are not finished, at most [`TargetHealth::MAX_WAITING`].
+    /// Unfinished deliveries, at most [`TargetHealth::MAX_WAITING`].
     pub waiting: u64,
-    /// Deliveries that the target took.
+    /// Deliveries that the target accepted.
     pub delivered: u64,
-    /// Deliveries that were given up, also those that never had a place.
+    /// Abandoned deliveries, including those dropped because the queue was full.
     pub dead: u64,
-    /// Attempts that failed since the last that did not.
+    /// Failed attempts since the last success.
     pub failures_in_a_row: u32,
-    /// Time of the last attempt; none before the first.
+    /// `None` before the first attempt.
     pub last_attempt_at: Option<Timestamp>,
-    /// What the last attempt ended with.
     pub last_result: Option<DeliveryResult>,
-    /// Time of the first of the failures in a row.
+    /// When the current run of failures began.
     pub failing_since: Option<Timestamp>,
 }
 
-/// How a target does, by its last attempt.
+/// A target's health, based on its last attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum TargetState {
-    /// Nothing was tried yet.
+    /// No attempt has been made yet.
     Untried,
-    /// It took the delivery.
+    /// The last attempt succeeded.
     Healthy,
-    /// It did not.
+    /// The last attempt failed.
     Failing,
-    /// It wants no more (410): each delivery is given up after one attempt, until it takes one.
+    /// The target responded with 410 Gone. Each delivery is abandoned after one attempt, until one succeeds.
     Gone,
 }
 
 impl TargetHealth {
-    /// Most deliveries of one target that wait: a dead one must not fill the state.
+    /// Maximum queued deliveries per target, so that an unreachable target cannot fill the state.
     pub const MAX_WAITING: u64 = 10_000;
 
-    /// Before the first delivery.
+    /// An empty record, for a target without deliveries.
     pub fn new(namespace: &NamespacePath, target: &TargetName) -> Self {
         Self {
             namespace: namespace.clone(),
@@ -62,7 +60,6 @@ impl TargetHealth {
         }
     }
 
-    /// How the target does.
     pub const fn state(&self) -> TargetState {
         match self.last_result {
             None => TargetState::Untried,
@@ -72,7 +69,7 @@ impl TargetHealth {
         }
     }
 
-    /// Counts one more delivery. True if it has a place among those that wait; it is given up at once otherwise.
+    /// Reserves a queue slot for a new delivery. If the queue is full, counts the delivery as dead and returns false.
     #[must_use]
     pub fn try_enqueue(&mut self) -> bool {
         let has_capacity = self.waiting < Self::MAX_WAITING;
@@ -84,7 +81,7 @@ impl TargetHealth {
         has_capacity
     }
 
-    /// Counts the attempt that ended with `result` at `at` and left `delivery` as it is.
+    /// Records an attempt that finished with `result` at `at`. `delivery` is in its state after the attempt.
     pub fn record_attempt(&mut self, delivery: &Delivery, result: DeliveryResult, at: Timestamp) {
         match delivery.state {
             DeliveryState::Pending => {}

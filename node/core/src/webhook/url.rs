@@ -1,4 +1,4 @@
-//! The URL of a webhook target: strict, so that every reader of it sees the same host.
+//! A strict parser for webhook URLs, so that every other parser agrees on the host.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::WebhookError;
 use crate::ids::text_conversions;
 
-/// `https://host[:port][/path][?query]` in ASCII, lower-case host, without user, password or fragment. Plain `http` is
-/// for loopback only, which a node connects to in `dev` alone. Ports: 443, or 1024 and above.
+/// `https://host[:port][/path][?query]` in ASCII, with a lower-case host and no user, password or fragment. The port is
+/// 443, or 1024 and above. Plain `http` is only for loopback, which a node connects to only in `dev` mode.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct WebhookUrl(String);
@@ -16,9 +16,8 @@ pub struct WebhookUrl(String);
 /// The host of a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WebhookHost<'a> {
-    /// A name, to be resolved.
+    /// A DNS name.
     Name(&'a str),
-    /// An address.
     Address(IpAddr),
 }
 
@@ -30,22 +29,20 @@ struct UrlComponents<'a> {
 }
 
 impl WebhookUrl {
-    /// Longest URL in bytes.
     pub const MAX_BYTES: usize = 2048;
-    /// Stands for the token in the secret file; once, in the path or query.
+    /// The placeholder for the token in the secret file. It may appear once, in the path or query.
     pub const SECRET: &'static str = "{secret}";
 
-    /// Parses a URL.
+    /// Parses and validates a URL.
     ///
     /// # Errors
-    /// [`WebhookError::Url`], which never repeats the URL.
+    /// [`WebhookError::Url`], which never contains the URL.
     pub fn parse(text: &str) -> Result<Self, WebhookError> {
         parse_components(text)
             .map(|_| Self(text.to_owned()))
             .map_err(|detail| WebhookError::Url { detail })
     }
 
-    /// The URL as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -53,23 +50,23 @@ impl WebhookUrl {
     /// True for `https`, false for plain `http` to loopback.
     ///
     /// # Panics
-    /// Never: it was parsed.
+    /// Never: the URL was validated on construction.
     pub fn is_https(&self) -> bool {
         self.components().is_https
     }
 
-    /// Its host.
+    /// The host name or address.
     ///
     /// # Panics
-    /// Never: it was parsed.
+    /// Never: the URL was validated on construction.
     pub fn host(&self) -> WebhookHost<'_> {
         self.components().host
     }
 
-    /// Its port; 443 where none is given.
+    /// The port; 443 by default.
     ///
     /// # Panics
-    /// Never: it was parsed.
+    /// Never: the URL was validated on construction.
     pub fn port(&self) -> u16 {
         self.components().port.unwrap_or(443)
     }
@@ -80,10 +77,10 @@ impl WebhookUrl {
         rest.split(['/', '?']).next().unwrap_or_default()
     }
 
-    /// Path and query, at least `/`, perhaps with [`WebhookUrl::SECRET`] in it.
+    /// The path and query, at least `/`, with [`WebhookUrl::SECRET`] not yet substituted.
     ///
     /// # Panics
-    /// Never: it was parsed.
+    /// Never: the URL was validated on construction.
     pub fn path_and_query(&self) -> &str {
         match self.components().path_and_query {
             "" => "/",
@@ -91,7 +88,7 @@ impl WebhookUrl {
         }
     }
 
-    /// True if [`WebhookUrl::SECRET`] is in it.
+    /// Returns whether the URL contains [`WebhookUrl::SECRET`].
     pub fn has_secret(&self) -> bool {
         self.0.contains(Self::SECRET)
     }
@@ -146,8 +143,8 @@ fn host_and_port(authority: &str) -> Result<(WebhookHost<'_>, Option<u16>), &'st
     Ok((host, parse_port(port)?))
 }
 
-/// A host that only looks like an address (`2130706433`, `0x7f.1`, `127.1`, `010.0.0.1`) is read differently by
-/// different programs, so it is refused.
+/// Parses a DNS name or an IPv4 address. Rejects hosts that only resemble an address (`2130706433`, `0x7f.1`, `127.1`,
+/// `010.0.0.1`), since parsers disagree on them.
 fn parse_host(text: &str) -> Result<WebhookHost<'_>, &'static str> {
     if let Ok(address) = text.parse::<Ipv4Addr>() {
         return Ok(WebhookHost::Address(IpAddr::V4(address)));
@@ -185,7 +182,7 @@ fn is_loopback(host: WebhookHost<'_>) -> bool {
     }
 }
 
-/// RFC 3986 path and query, without the dot segments that servers resolve differently.
+/// Validates an RFC 3986 path and query. Rejects dot segments, which servers resolve differently.
 fn check_path_and_query(text: &str) -> Result<(), &'static str> {
     let without_secret = text.replacen(WebhookUrl::SECRET, "", 1);
     if without_secret.contains(['{', '}']) {

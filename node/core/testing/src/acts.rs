@@ -1,5 +1,5 @@
-//! What people, machines and forgers might try, at random, by objects and over HTTP: four namespaces, two keys, and who
-//! has rights is rare.
+//! Proptest strategies for random histories of actions by users, machines and forgers, through objects and over HTTP.
+//! They use four namespaces and two keys, and most actors lack the required role.
 
 use confman_core::entry::EntryMeta;
 use confman_core::namespace::{Channels, PublishMode, Workflow};
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use crate::builders::{UNREVIEWED, workflow};
 
-/// Everyone who tries things, with the groups they log in with.
+/// Every actor, with the groups that they log in with.
 pub const PEOPLE: [&str; 12] = [
     "ada",
     "eve",
@@ -25,9 +25,9 @@ pub const PEOPLE: [&str; 12] = [
 ];
 const ANN: usize = 5;
 const ROOT: usize = 6;
-/// Path of each namespace, and the object that declares it; the last one is made over HTTP.
+/// The path of each namespace and the object that declares it. The last one is created over HTTP.
 pub const NAMESPACES: [(&str, &str); 4] = [("/pay", "pay"), ("/pay/eu", "eu"), ("/alone", "alone"), ("/web", "web")];
-/// Logins that turn out to be somebody's second one, and whose.
+/// The aliases that a history can add, as (login, person).
 pub const ALIASES: [(&str, &str); 4] = [
     ("user:eve", "user:ada"),
     ("user:dan", "user:carol"),
@@ -37,30 +37,31 @@ pub const ALIASES: [(&str, &str); 4] = [
 pub const KEYS: [&str; 2] = ["rate", "limit"];
 pub const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
 
-/// What a stamp is made to be.
+/// Whether a generated stamp is valid, or how it is invalid.
 #[derive(Clone, Copy, Debug)]
 pub enum StampValidity {
     Genuine,
-    /// Signed by someone else in the key's name.
+    /// Signed by another key under the trusted key's ID.
     Forged,
     /// Signed by a key that nobody registered.
     Unknown,
-    /// Made for another cluster.
     OtherCluster,
 }
 
+/// One step of a random history. `who` indexes `PEOPLE`, `at` indexes `NAMESPACES` and `KEYS`, and for requests `which`
+/// counts back from the latest.
 #[derive(Clone, Debug)]
 pub enum HistoryAction {
     Submit {
         who: usize,
         at: (usize, usize),
-        /// None asks for the deletion.
+        /// `None` requests a deletion.
         value: Option<u8>,
         expecting: Option<u64>,
         on_behalf_of: Option<usize>,
         stamp: StampValidity,
     },
-    /// The submission of an earlier request again, with its old stamp, under a new uid.
+    /// Replays an earlier submission with its old stamp under a new UID.
     Replay {
         which: usize,
     },
@@ -69,9 +70,9 @@ pub enum HistoryAction {
         which: usize,
         decision: Decision,
         stamp: StampValidity,
-        /// The digest comes from this other request.
+        /// Uses the digest of this other request.
         digest_of: Option<usize>,
-        /// By a login of the reviewer's own, without a stamp.
+        /// Reviews over HTTP instead of with a stamp.
         http: bool,
     },
     Draft {
@@ -79,7 +80,7 @@ pub enum HistoryAction {
         at: (usize, usize),
         value: u8,
     },
-    /// Throws away the draft of the key that a request is about; who began it then approves the request.
+    /// Deletes the draft of a request's key. The draft's author then tries to approve the request.
     Discard {
         who: usize,
         which: usize,
@@ -87,9 +88,9 @@ pub enum HistoryAction {
     Open {
         who: usize,
         at: (usize, usize),
-        /// None asks for the deletion.
+        /// `None` requests a deletion.
         value: Option<u8>,
-        /// Asks for the draft that is there.
+        /// Submits the key's current draft.
         by_draft: bool,
     },
     RollBack {
@@ -97,7 +98,7 @@ pub enum HistoryAction {
         at: (usize, usize),
         to: u64,
     },
-    /// One more of [`ALIASES`] becomes known.
+    /// Adds one of [`ALIASES`].
     AddAlias {
         who: usize,
         which: usize,
@@ -110,12 +111,12 @@ pub enum HistoryAction {
         at: (usize, usize),
         value: u8,
     },
-    /// Deletes without asking.
+    /// Deletes a key directly, without review.
     Delete {
         who: usize,
         at: (usize, usize),
     },
-    /// Says something beside the value. Others agree to what loosens.
+    /// Sets a key's metadata. A second admin approves any loosening.
     Describe {
         who: usize,
         at: (usize, usize),
@@ -135,7 +136,7 @@ pub enum HistoryAction {
         who: usize,
         namespace: usize,
         workflow: Option<Workflow>,
-        /// Another admin agrees to what loosens.
+        /// Whether a second admin approves a loosening.
         approved: bool,
     },
     Release {
@@ -147,11 +148,11 @@ pub enum HistoryAction {
     },
 }
 
-/// How a cluster begins, and what is tried in it.
+/// A cluster's initial settings, and the actions to run on it.
 #[derive(Clone, Debug)]
 pub struct History {
     pub floor: Workflow,
-    /// What the namespace below `/pay` asks for.
+    /// The workflow of `/pay/eu`.
     pub below: Option<Workflow>,
     pub actions: Vec<HistoryAction>,
 }
@@ -167,7 +168,7 @@ fn any_workflow() -> impl Strategy<Value = Workflow> {
     (reviewed, publish).prop_map(|(workflow, publish)| Workflow { publish, ..workflow })
 }
 
-/// The floor of `/`, which mostly lets people ask and review in both ways.
+/// The workflow floor of `/`, which usually opens both channels.
 fn any_floor() -> impl Strategy<Value = Workflow> {
     let channels = prop::option::weighted(0.7, Just(Channels::BOTH));
     (any_workflow(), channels).prop_map(|(workflow, channels)| Workflow { channels, ..workflow })
@@ -202,14 +203,14 @@ fn any_meta() -> impl Strategy<Value = EntryMeta> {
     })
 }
 
-/// Mostly someone who may.
+/// An actor who is usually an admin.
 fn likely_admin() -> impl Strategy<Value = usize> {
     prop_oneof![2 => Just(ANN), 2 => Just(ROOT), 1 => 0..PEOPLE.len()]
 }
 
 fn any_action() -> impl Strategy<Value = HistoryAction> {
     let who = || 0..PEOPLE.len();
-    // Mostly the same key or the one below it, so that one thing leads to another; and mostly the last request.
+    // Favour one key, its override in the child namespace and the latest request, so that actions build on each other.
     let at = || prop_oneof![4 => Just((0, 0)), 2 => Just((1, 0)), 3 => (0..NAMESPACES.len(), 0..KEYS.len())];
     let which = || prop_oneof![1 => Just(0), 2 => 0..4_usize];
     let wanted = || prop::option::weighted(0.75, 0..4_u8);

@@ -1,9 +1,9 @@
-//! Every way to alter an export that a verifier must see; both verifiers are tried with them.
+//! Generates tampered audit exports that a verifier must detect. Both audit verifiers are tested with them.
 
 use confman_core::digest::Digest;
 use serde_json::Value;
 
-/// An altered export and what was done to it.
+/// A tampered export, with a description of the change.
 pub struct TamperedExport {
     pub what: String,
     pub lines: Vec<String>,
@@ -17,7 +17,7 @@ fn is_event(line: &str) -> bool {
     parse(line).get("action").is_some()
 }
 
-/// `event` with the hash that its content has.
+/// Recomputes the hash of `event` from its content.
 pub fn rehash(mut event: Value) -> Value {
     let members = event.as_object_mut().expect("an event is an object");
     members.remove("hash");
@@ -26,7 +26,7 @@ pub fn rehash(mut event: Value) -> Value {
     event
 }
 
-/// The lines with hashes made anew from the first on, as someone would who can write the whole export.
+/// Recomputes the whole hash chain, as someone with write access to the entire export could.
 pub fn rechained(lines: &[String]) -> Vec<String> {
     let mut previous = Digest::ZERO.to_string();
     let mut count = 0;
@@ -46,7 +46,7 @@ pub fn rechained(lines: &[String]) -> Vec<String> {
     lines.iter().map(relink).collect()
 }
 
-/// The value with one thing in it altered or taken out, in every way.
+/// Every variant of `value` with one element altered or removed, each with a description.
 fn variants(value: &Value, at: &str) -> Vec<(String, Value)> {
     let mut found = Vec::new();
     match value {
@@ -94,7 +94,7 @@ fn variants(value: &Value, at: &str) -> Vec<(String, Value)> {
     found
 }
 
-/// Events with one field altered, and the same with a hash that holds again.
+/// Exports with one field altered, both with the event's original hash and with a recomputed one.
 pub fn edits(lines: &[String]) -> Vec<TamperedExport> {
     let mut found = Vec::new();
     for (at, line) in lines.iter().enumerate().skip(1) {
@@ -114,7 +114,7 @@ pub fn edits(lines: &[String]) -> Vec<TamperedExport> {
     found
 }
 
-/// Lines dropped, doubled, swapped and put elsewhere.
+/// Exports with one line dropped, duplicated, swapped, moved or truncated.
 pub fn moves(lines: &[String]) -> Vec<TamperedExport> {
     let mut found = Vec::new();
     for at in 1..lines.len() {

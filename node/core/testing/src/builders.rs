@@ -1,4 +1,4 @@
-//! What tests say things with: names, people, keys, values and commands, each from a short text.
+//! Test builders for identifiers, users, keys, values and commands, each from a short string.
 
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
@@ -23,9 +23,9 @@ use ed25519_dalek::SigningKey;
 
 /// Kubernetes namespace of the cluster.
 pub const KUBERNETES_NAMESPACE: &str = "confman";
-/// The stamp key of a new world.
+/// ID of the stamp key that a new `World` trusts.
 pub const KEY: &str = "k1";
-/// What the stamp key of a new world lives, in days.
+/// Lifetime of that stamp key, in days.
 pub const KEY_DAYS: i64 = 90;
 
 pub fn path(text: &str) -> NamespacePath {
@@ -44,7 +44,7 @@ pub fn cluster_id(text: &str) -> ClusterId {
     ClusterId::parse(text).expect("an id")
 }
 
-/// `ada` is a user, `group:staff` what it says.
+/// Parses a role subject, treating a bare name such as `ada` as a user.
 pub fn subject(text: &str) -> Principal {
     if text.contains(':') {
         Principal::parse(text).expect("a subject")
@@ -63,7 +63,7 @@ pub fn user(text: &str) -> StampedUser {
     }
 }
 
-/// JSON, or else text.
+/// Parses `text` as JSON, falling back to a string value.
 pub fn value(text: &str) -> ConfigValue {
     ConfigValue::from_json_text(text)
         .or_else(|_| ConfigValue::from_text(text))
@@ -90,7 +90,7 @@ pub fn sign<S: Statement>(statement: S, key_id: &str) -> Signed<S> {
     Signed::sign(statement, key_id, &signing_key(key_id))
 }
 
-/// 32 hex digits made of `text`.
+/// A nonce of 32 hex digits, derived from `text`.
 pub fn nonce(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string().split_off(7)[..32].to_owned()
 }
@@ -107,7 +107,7 @@ pub const UNREVIEWED: Workflow = Workflow {
     ..Workflow::REVIEWED
 };
 
-/// Governance with these roles, nothing else said.
+/// Governance with these roles and everything else inherited.
 pub fn governance(roles: &[(Role, &[&str])]) -> Governance {
     let subjects = |names: &[&str]| names.iter().map(|name| subject(name)).collect();
     Governance {
@@ -136,7 +136,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
     }
 }
 
-/// The first version of the key `name` of `/`, which bob wrote directly.
+/// Version 1 of the key `name` in `/`, written directly by bob.
 pub fn version(name: &str, value: ConfigValue) -> Version {
     Version {
         namespace: NamespacePath::root(),
@@ -154,7 +154,7 @@ pub fn version(name: &str, value: ConfigValue) -> Version {
     }
 }
 
-/// A spec that puts `value` at `key` of the object `namespace_ref`.
+/// A spec that sets the key `name` to `text`, in the namespace of the object `namespace_ref`.
 pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
     RequestSpec {
         namespace_ref: namespace_ref.to_owned(),
@@ -187,7 +187,7 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
     })
 }
 
-/// The command that carries `review`, by its decision.
+/// Wraps a stamped `review` in the command for its decision.
 pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Command {
     let request_id = request_id(id);
     let stamped = |review| ReviewRequest {
@@ -207,7 +207,7 @@ pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Comm
     }
 }
 
-/// The same by an authenticated caller, with the digest and comment of `statement`.
+/// Like `stamped_review_command`, but over HTTP, with the decision, digest and comment of `statement`.
 pub fn http_review_command(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
     let request_id = request_id(id);
     let review = AuthenticatedReview {
@@ -232,7 +232,7 @@ pub fn http_review_command(id: &str, actor: Actor, statement: &ReviewStatement) 
     }
 }
 
-/// `ada+staff` as admission sees them, or any subject: also one that no API server stamps, such as an API key.
+/// Parses `ada+staff` as a user with groups, or any other subject, such as an API key.
 pub fn caller(text: &str) -> Actor {
     let stamped = user(text);
     match Principal::parse(&stamped.username) {
@@ -255,7 +255,7 @@ pub fn put_entry_command(name: &str, namespace: &str, at: &str, text: &str) -> C
     })
 }
 
-/// `name` creates the namespace `at` over HTTP, or replaces its settings.
+/// A command with which `name` creates the namespace `at` over HTTP, or replaces its settings.
 pub fn put_namespace_command(name: &str, at: &str, settings: NamespaceSettings) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: caller(name),
@@ -265,7 +265,7 @@ pub fn put_namespace_command(name: &str, at: &str, settings: NamespaceSettings) 
     })
 }
 
-/// The object `object` declares the namespace `/<object>`, whatever `stamp` says.
+/// A declaration of the path `/<object>` by the object `object`, whatever `stamp` was made for.
 pub fn declare_namespace(
     object: &str,
     stamp: Signed<GovernanceStatement>,
@@ -318,13 +318,13 @@ pub fn claim(object: &str) -> Claim {
     }
 }
 
-/// Name of the variant: what people see as a condition's reason.
+/// The variant's name, which users see as a condition reason.
 pub fn reason(rejection: &Rejection) -> String {
     let debug = format!("{rejection:?}");
     debug.chars().take_while(char::is_ascii_alphanumeric).collect()
 }
 
-/// `ok`, `pending` where others must agree, or the name of the refusal.
+/// Summarizes a result as `ok`, `pending` for a governance request, or the rejection's name.
 pub fn result_label(result: &Result<Outcome, Rejection>) -> String {
     match result {
         Ok(Outcome::GovernancePending { .. }) => "pending".to_owned(),
@@ -333,7 +333,7 @@ pub fn result_label(result: &Result<Outcome, Rejection>) -> String {
     }
 }
 
-/// The audited name of an action.
+/// The action's name in the audit log.
 pub fn action_name(action: AuditAction) -> String {
     let name = serde_json::to_value(action).expect("an action serialises");
     name.as_str().expect("an action is a string").to_owned()

@@ -1,4 +1,4 @@
-//! What people try over HTTP, by a login of their own and for one key, as commands.
+//! Converts the single-key HTTP actions of a random history into commands.
 
 use confman_core::proposal::{
     Command, DeleteEntry, DescribeEntry, OpenRequest, Precondition, PutDraft, RollBackEntry, SetIdentity,
@@ -10,7 +10,7 @@ use crate::acts::{ALIASES, HistoryAction, KEYS, NAMESPACES, PEOPLE};
 use crate::builders::{caller, key, path, put_entry_command, spec, subject, value};
 use crate::world::World;
 
-/// The command of `act`, in the world as it is; none of what is not tried over HTTP for a key.
+/// The HTTP command for `action` in the current `world`, or `None` for any other kind of action.
 pub fn http_command(world: &World, action: &HistoryAction) -> Option<Command> {
     let key_path = |at: &(usize, usize)| (path(NAMESPACES[at.0].0), key(KEYS[at.1]));
     let command = match action {
@@ -109,7 +109,7 @@ pub fn http_command(world: &World, action: &HistoryAction) -> Option<Command> {
     Some(command)
 }
 
-/// A spec that asks for `value` at a key, or for its deletion.
+/// A spec that sets `key` to `value`, or deletes it for `None`.
 pub fn put_or_delete_spec(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec {
     match value {
         Some(value) => spec(namespace_ref, key, &value.to_string()),
@@ -121,7 +121,7 @@ pub fn put_or_delete_spec(namespace_ref: &str, key: &str, value: Option<u8>) -> 
     }
 }
 
-/// What makes some requests change sets: a new value for the other key, or its deletion.
+/// A change to the other key for some inputs, which turns the request into a change set.
 pub fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyChange> {
     let other = match (value?, who % 3) {
         (3, 0) => None,
@@ -131,7 +131,7 @@ pub fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyCha
     put_or_delete_spec("", KEYS[1 - key], other).changes().next()
 }
 
-/// The key at this place, or else one that is live: people delete and describe what they see.
+/// Returns `at` if that key is live, or else any live key, so that deletions and metadata edits usually hit one.
 pub fn prefer_live_key(world: &World, at: (usize, usize)) -> (usize, usize) {
     let is_live = |at: &(usize, usize)| world.live_version(NAMESPACES[at.0].0, KEYS[at.1]).is_some();
     let everywhere = (0..NAMESPACES.len()).flat_map(|namespace| (0..KEYS.len()).map(move |key| (namespace, key)));

@@ -1,4 +1,4 @@
-//! Plays a random history on a world, whose log then holds all that was tried.
+//! Runs a random history on a `World`, whose log then has every attempted command.
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;
@@ -20,7 +20,6 @@ use crate::builders::{
 use crate::calls::{http_command, prefer_live_key, put_or_delete_spec, second_change};
 use crate::world::{World, changes_governed_state};
 
-/// A history being played.
 struct HistoryRunner {
     world: World,
     seconds: i64,
@@ -28,11 +27,11 @@ struct HistoryRunner {
     key: String,
     /// Accepted submissions so far.
     submitted: Vec<SubmitRequest>,
-    /// Ids of all requests for keys so far.
+    /// IDs of all key requests so far.
     request_ids: Vec<String>,
 }
 
-/// The world after `history`; its log holds all that was tried.
+/// Runs `history` and returns the resulting world.
 pub fn play(history: &History) -> World {
     let mut runner = HistoryRunner {
         world: World::with_floor(history.floor),
@@ -75,20 +74,20 @@ impl HistoryRunner {
             ..governance(&[(Role::Editor, &["zoe"])])
         };
         for ((at, object), governance) in NAMESPACES.into_iter().zip([governance(roles), below, alone]) {
-            // What is below the floor is refused, and then the namespace is not there.
+            // A workflow below the floor is rejected, and the namespace is then missing.
             let _: Result<_, _> = self.world.declare("root", at, object, governance);
         }
         let web = put_namespace_command("root", "/web", settings(governance(roles)));
         self.world.apply(web).expect("a namespace over HTTP");
     }
 
-    /// Id of the request that is `which` before the last one.
+    /// ID of the request that is `which` positions before the latest.
     fn id(&self, which: usize) -> String {
         let at = self.request_ids.len().checked_sub(which + 1);
         at.map_or_else(|| "r0".to_owned(), |at| self.request_ids[at].clone())
     }
 
-    /// The same among those that wait for a publisher, if there are any: people publish what they see waiting.
+    /// Like `id`, but prefers requests that await a manual publish.
     fn id_of_approved(&self, which: usize) -> String {
         let waits = |id: &&String| {
             let request = self.world.request(id);
@@ -99,7 +98,7 @@ impl HistoryRunner {
         at.map_or_else(|| self.id(which), |at| waiting[at].clone())
     }
 
-    /// An id that no request has.
+    /// An unused request ID.
     fn new_id(&self) -> String {
         format!("r{}", self.world.log.len())
     }
@@ -173,7 +172,7 @@ impl HistoryRunner {
     }
 
     fn propose(&mut self, action: &HistoryAction, command: Command) {
-        // A call over HTTP has a name, so that it happens once.
+        // HTTP commands get an idempotency key, so that repeating one has no effect.
         let is_http = command.clone().caller_mut().is_some();
         let name = Digest::of(self.new_id().as_bytes());
         let idempotency = is_http.then_some(Idempotency {
@@ -202,7 +201,7 @@ impl HistoryRunner {
         }
     }
 
-    /// The other admin of `/` agrees to what was asked for.
+    /// Approves a governance request as the second root admin.
     fn approve_as_second_admin(&mut self, id: &str) {
         let statement = self.world.review_statement("ruth", id, Decision::Approve);
         self.world.propose(http_review_command(id, caller("ruth"), &statement));
@@ -305,7 +304,7 @@ impl HistoryRunner {
         stamped_review_command(&id, self.stamp(statement, *stamp))
     }
 
-    /// A declaration by `who` of the governance in force, with one change. Beyond the last namespace is `/`.
+    /// Redeclares the current governance with one change, as `who`. An index past the last namespace means `/`.
     fn redeclare(&self, who: usize, namespace: usize, change: impl FnOnce(&mut Governance)) -> Option<Command> {
         let (at, object) = NAMESPACES.get(namespace).copied().unwrap_or(("/", "root"));
         let mut governance = self.world.namespace(at)?.settings.governance.clone();

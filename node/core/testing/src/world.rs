@@ -1,4 +1,5 @@
-//! A cluster in memory with an admission service that signs for anyone: what every test of the rules starts from.
+//! `World`, the fixture that every test of the governance rules starts from: an in-memory cluster whose admission
+//! service signs stamps for anyone.
 
 use std::sync::Arc;
 
@@ -25,7 +26,7 @@ use crate::builders::{
     put_entry_command, request_id, seconds, settings, sign, spec, stamp_key, stamped_review_command, user, workflow,
 };
 
-/// Everything that was proposed, and what came of it.
+/// One log entry: a proposal and the result of applying it.
 #[derive(Clone)]
 pub struct LoggedProposal {
     pub at: LogPosition,
@@ -33,7 +34,7 @@ pub struct LoggedProposal {
     pub applied: Transition,
 }
 
-/// A cluster: its state, its clock, its log.
+/// An in-memory cluster with its state, clock and log.
 #[derive(Clone)]
 pub struct World {
     pub state: MemoryState,
@@ -43,7 +44,7 @@ pub struct World {
 }
 
 impl World {
-    /// Before bootstrap.
+    /// A cluster that is not bootstrapped yet.
     pub fn empty() -> Self {
         Self {
             state: MemoryState::default(),
@@ -53,12 +54,13 @@ impl World {
         }
     }
 
-    /// Bootstrapped with admin `root`, one approver, and the stamp key [`KEY`].
-    #[expect(clippy::new_without_default, reason = "`empty` is as much a default")]
+    /// A bootstrapped cluster with the admins `root` and `ruth`, one required approval, and the stamp key [`KEY`].
+    #[expect(clippy::new_without_default, reason = "`empty` would be an equally valid default")]
     pub fn new() -> Self {
         Self::with_floor(workflow(1))
     }
 
+    /// A bootstrapped cluster whose root workflow is `floor`.
     pub fn with_floor(floor: Workflow) -> Self {
         let mut world = Self::empty();
         let key = stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600));
@@ -68,8 +70,8 @@ impl World {
         world
     }
 
-    /// With `/payments`, declared by `root` from the object `payments`: editor ada and eve, publisher bob, carol and
-    /// dan, admin ann.
+    /// A cluster with `/payments`, declared by `root` from the object `payments`. Editors: ada and eve. Publishers:
+    /// bob, carol and dan. Admin: ann.
     pub fn with_payments(floor: Workflow) -> Self {
         let mut world = Self::with_floor(floor);
         let roles: &[(Role, &[&str])] = &[
@@ -81,7 +83,7 @@ impl World {
         world
     }
 
-    /// The same, where ada has asked under `r1` for the value 1 at `rate`.
+    /// Like `with_payments`, plus ada's open request `r1`, which sets `rate` to 1.
     pub fn with_request(floor: Workflow) -> Self {
         let mut world = Self::with_payments(floor);
         world.submit("ada", "r1", "1").expect("a submission");
@@ -95,13 +97,13 @@ impl World {
         }
     }
 
-    /// Proposes `command` now, as a call of its own.
+    /// Proposes and applies `command` at the current time, without an idempotency key.
     pub fn propose(&mut self, command: Command) -> Transition {
         self.propose_idempotent(command, None)
     }
 
-    /// Proposes `command` now, under the name of a call. A refusal must change nothing, and every change of a governed
-    /// thing must leave an event.
+    /// Proposes and applies `command` at the current time. Asserts that a rejection changes nothing, and that every
+    /// change of governed state appends an audit event.
     pub fn propose_idempotent(&mut self, command: Command, idempotency: Option<Idempotency>) -> Transition {
         let proposal = Proposal {
             proposed_at: self.now,
@@ -132,7 +134,7 @@ impl World {
         self.propose(command).result
     }
 
-    /// Events of the last entry.
+    /// Returns the audit actions of the last log entry.
     pub fn last_events(&self) -> Vec<AuditAction> {
         let changes = self.log.last().map(|entry| entry.applied.changes.iter());
         let event = |change: &Change| {
@@ -171,13 +173,13 @@ impl World {
         version.expect("memory is always readable")
     }
 
-    /// The path that the object `name` has declared.
+    /// Returns the path that the object `name` has claimed.
     pub fn claimed_path(&self, name: &str) -> Option<NamespacePath> {
         let claimed = self.state.claimed_path(KUBERNETES_NAMESPACE, name);
         claimed.expect("memory is always readable")
     }
 
-    /// A governance statement that `name` makes now, following the stamp in force.
+    /// Builds a governance statement by the user `name` that succeeds the stamp in effect.
     pub fn governance_statement(
         &self,
         name: &str,
@@ -201,7 +203,7 @@ impl World {
         self.declaration_with_settings(name, at, object, settings(governance))
     }
 
-    /// The same with more settings than governance.
+    /// Like `declaration`, but with full settings instead of only governance.
     pub fn declaration_with_settings(
         &self,
         name: &str,
@@ -232,7 +234,7 @@ impl World {
         self.apply(Command::DeclareNamespace(command))
     }
 
-    /// `root` declares `at` from the object that is named as its last segment, which must be accepted.
+    /// Declares `at` as `root`, from an object named after its last segment. Panics if that is rejected.
     pub fn add_namespace(&mut self, at: &str, governance: Governance) {
         let (_, object) = at.rsplit_once('/').expect("a path");
         self.declare("root", at, object, governance).expect("a declaration");
@@ -242,14 +244,14 @@ impl World {
         self.apply(Command::DeclareNamespace(command.clone()))
     }
 
-    /// The object `object` gives up the namespace `/<object>`, which must be accepted.
+    /// Releases the claim of `object` on `/<object>`. Panics if that is rejected.
     pub fn release(&mut self, object: &str) {
         let (path, claim) = (path(&format!("/{object}")), claim(object));
         let command = Command::ReleaseNamespace(ReleaseNamespace { path, claim });
         self.apply(command).expect("a release");
     }
 
-    /// What the requester's stamp says about `spec` in the object `id`.
+    /// Builds the statement of the requester's stamp for `spec` in the object `id`.
     pub fn requester_statement(&self, name: &str, id: &str, spec: &RequestSpec) -> RequesterStatement {
         RequesterStatement {
             cluster_id: cluster_id("c1"),
@@ -276,12 +278,12 @@ impl World {
         self.apply(Command::SubmitRequest(command))
     }
 
-    /// `name` asks under `id` for `text` at `rate` of `/payments`.
+    /// Submits request `id` as the user `name`, setting `rate` in `/payments` to `text`.
     pub fn submit(&mut self, name: &str, id: &str, text: &str) -> Result<Outcome, Rejection> {
         self.submit_spec(name, id, spec("payments", "rate", text))
     }
 
-    /// What a review of `id` says that copies everything from the object.
+    /// Builds a review statement whose UID, requester and digest match the request `id`.
     pub fn review_statement(&self, name: &str, id: &str, decision: Decision) -> ReviewStatement {
         let request = self.request(id);
         let named = request.as_ref().and_then(PublishRequest::review_stamp_binding);
@@ -322,7 +324,7 @@ impl World {
         }))
     }
 
-    /// `name` writes `text` at `rate` of `/payments` without asking anyone.
+    /// Writes `text` to `rate` in `/payments` directly, as the user `name`.
     pub fn put(&mut self, name: &str, text: &str) -> Result<Outcome, Rejection> {
         self.apply(put_entry_command(name, "/payments", "rate", text))
     }
@@ -334,13 +336,13 @@ pub fn lineage(state: &MemoryState, at: &NamespacePath) -> Vec<Arc<ConfigNamespa
     at.self_and_ancestors().filter_map(stored).collect()
 }
 
-/// True if something that people govern has changed.
+/// Returns `true` if governed state changed, as opposed to bookkeeping or the cluster version.
 pub fn changes_governed_state(applied: &Transition) -> bool {
     let is_upkeep = matches!(applied.result, Ok(Outcome::ClusterVersionRaised { .. }));
     !is_upkeep && applied.changes.iter().any(|change| !is_bookkeeping(change))
 }
 
-/// True of what is no part of what people govern: calls that are remembered, and deliveries.
+/// Returns `true` for changes that are not audited: idempotency records and webhook deliveries.
 fn is_bookkeeping(change: &Change) -> bool {
     matches!(
         change,

@@ -1,4 +1,4 @@
-//! The trail: one event a transition, in order, and any change of it shows.
+//! Tests the audit log: each change appends its events in order, and any tampering is detected.
 
 use confman_core::access::Role;
 use confman_core::audit::{AuditAction, AuditEvent, AuditHead, ChainError, verify};
@@ -12,7 +12,7 @@ use confman_testing::builders::{
 };
 use confman_testing::world::World;
 
-/// A trail with every kind of event that a reviewed change can leave.
+/// A world whose audit log has every kind of event that a reviewed change can produce.
 fn world() -> World {
     let mut world = World::with_payments(workflow(2));
     for (at, id) in [(10, "r1"), (20, "r2"), (30, "r3"), (40, "r4")] {
@@ -28,7 +28,7 @@ fn world() -> World {
     world
 }
 
-/// What an event is made to say, with a hash that holds.
+/// Alters `event` and recomputes its hash.
 fn forged(event: &AuditEvent, change: impl FnOnce(&mut AuditEvent)) -> AuditEvent {
     let mut event = event.clone();
     change(&mut event);
@@ -36,7 +36,7 @@ fn forged(event: &AuditEvent, change: impl FnOnce(&mut AuditEvent)) -> AuditEven
     event
 }
 
-/// The events with hashes made anew from the first on, as someone would who can write the whole trail.
+/// Recomputes the whole hash chain, as someone with write access to the entire log could.
 fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
     let mut previous = Digest::ZERO;
     let link = |event: &AuditEvent| {
@@ -47,7 +47,7 @@ fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
     events.iter().map(link).collect()
 }
 
-/// What verifying `trail` against `head` finds.
+/// Verifies `trail` against `head` and names the result.
 fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     match verify(trail, head) {
         Ok(()) => "whole",
@@ -58,7 +58,7 @@ fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     }
 }
 
-/// Governance of `/payments`, in which `leads` are admins.
+/// Governance in which `leads` is the admin.
 fn admin_governance(leads: &str, approvers: u8) -> Governance {
     Governance {
         workflow: Some(workflow(approvers)),
@@ -68,7 +68,7 @@ fn admin_governance(leads: &str, approvers: u8) -> Governance {
 
 type EventSummary = (String, Vec<String>, Option<String>, (Option<Digest>, Option<Digest>));
 
-/// Actor's name, groups and stamp key of the last event, and the digests that it names.
+/// The last audit event's actor, groups and stamp key, and its old and new digests.
 fn last_event_summary(world: &World) -> EventSummary {
     let event = world.state.audit().last().expect("an event").clone();
     let change = event.change.expect("a change");
@@ -331,7 +331,6 @@ fn wrong_event_count_in_head_is_detected() {
     }
 }
 
-/// One change of an event.
 type Forgery = fn(&mut AuditEvent);
 
 #[test]

@@ -1,4 +1,4 @@
-//! Which declaration counts: the last one, and an older one does not come back.
+//! Tests that only the latest governance stamp is accepted, so an older declaration cannot be replayed.
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;

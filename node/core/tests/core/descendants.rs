@@ -1,4 +1,4 @@
-//! The bounds on a change above many namespaces.
+//! Tests the limit on how many descendants a change may affect.
 
 use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::effect::MAX_DESCENDANTS;

@@ -1,4 +1,4 @@
-//! A diff tells what changed, no more than it may, and making the change to the one value gives the other.
+//! Tests that diffs are minimal, respect masking and size limits, and apply as JSON Patches.
 
 use confman_core::diff::{Diff, DiffContent, DiffOp, MAX_ENTRIES, MAX_POINTER_BYTES, diff};
 use confman_core::value::ConfigValue;
@@ -17,7 +17,7 @@ fn parsed(content: &DiffContent) -> Value {
     }
 }
 
-/// One line an entry.
+/// Formats each entry as one line.
 fn lines(diff: &Diff) -> Vec<String> {
     let shown =
         |content: &Option<DiffContent>| content.as_ref().map_or("-".to_owned(), |json| parsed(json).to_string());
@@ -34,7 +34,7 @@ fn diff_lines(before: &str, after: &str) -> Vec<String> {
     lines(&diff(Some(&value(before)), Some(&value(after)), false))
 }
 
-/// `before` with the diff applied as RFC 6902 says, by a crate that knows nothing of ours.
+/// Applies `diff` to `before` with an independent RFC 6902 implementation.
 fn apply_patch(before: &Value, diff: &Diff) -> Value {
     let operations = diff.entries.iter().map(|entry| {
         let mut operation = json!({"op": entry.op.name(), "path": entry.pointer});

@@ -1,4 +1,4 @@
-//! The effective view equals what its definition says, over random trees of namespaces, in pages of any size.
+//! Compares effective views with a reference implementation, over random namespace trees and page sizes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -10,13 +10,13 @@ use confman_core::namespace::{ConfigNamespace, Governance, inheritance_chain};
 use confman_testing::builders::{key, path, stored_namespace};
 use proptest::prelude::*;
 
-/// Version and finality of each live key of a namespace.
+/// The version and `final` flag of each live key of a namespace.
 type Keys = BTreeMap<ConfigKey, (u64, bool)>;
 
 /// A tree of namespaces with their live keys.
 type Tree = BTreeMap<NamespacePath, (Arc<ConfigNamespace>, Keys)>;
 
-/// What is seen of a key: the namespace it comes from, and the version there.
+/// The namespace and version that provide each key.
 type ResolvedView = BTreeMap<ConfigKey, (NamespacePath, u64)>;
 
 fn namespace(at: NamespacePath, inherit: bool) -> ConfigNamespace {
@@ -48,7 +48,7 @@ fn any_tree() -> impl Strategy<Value = Tree> {
     })
 }
 
-/// The namespaces that are seen through `at`, nearest first.
+/// The namespaces that provide values to `at`, nearest first.
 fn lineage<'t>(tree: &'t Tree, at: &NamespacePath) -> Vec<&'t (Arc<ConfigNamespace>, Keys)> {
     let paths = at.self_and_ancestors();
     let existing: Vec<_> = paths.filter_map(|ancestor| tree.get(&ancestor)).collect();
@@ -56,7 +56,7 @@ fn lineage<'t>(tree: &'t Tree, at: &NamespacePath) -> Vec<&'t (Arc<ConfigNamespa
     existing.into_iter().take(reached).collect()
 }
 
-/// By the definition, from above: each namespace puts its keys over what came so far, but for what is final by then.
+/// The reference implementation: from the root down, each namespace overrides earlier keys unless they are final.
 fn reference_view(tree: &Tree, at: &NamespacePath) -> ResolvedView {
     let mut paths: Vec<NamespacePath> = Vec::new();
     for ancestor in at.self_and_ancestors() {

@@ -1,4 +1,4 @@
-//! Who may declare what: governance tightens at once, and loosens once others agree.
+//! Tests governance changes: tightening applies immediately, and loosening waits for approval.
 
 use confman_core::access::Role;
 use confman_core::namespace::{Governance, Workflow, effective_workflow};
@@ -21,7 +21,7 @@ pub(crate) fn payments(own: Option<Workflow>) -> Governance {
     }
 }
 
-/// `/payments` asking for two approvers where `/` asks for one.
+/// A world in which `/payments` requires two approvers and `/` requires one.
 fn world() -> World {
     let mut world = World::new();
     let declared = world.declare("root", "/payments", "payments", payments(Some(workflow(2))));
@@ -109,7 +109,7 @@ fn object_loosening_needs_another_admins_stamp() {
     let id = request_id.to_string();
     assert_eq!(result_label(&world.approve("ann", &id)), "SelfApproval");
     assert_eq!(result_label(&world.approve("bob", &id)), "Forbidden");
-    // A stamp for another object says nothing about this one.
+    // A stamp for another object must not count for this one.
     let mut other = world.review_statement("root", &id, Decision::Approve);
     other.object_uid = "orders-uid".to_owned();
     assert_eq!(
@@ -185,7 +185,7 @@ fn disabling_require_approval_needs_approval() {
     }
 }
 
-/// What `root` makes of `/` through the object `root`.
+/// Declares `/` with the workflow `own`, as the user `root` through the object `root`.
 fn declare_root(world: &mut World, own: Option<Workflow>) -> String {
     let governance = Governance {
         workflow: own,

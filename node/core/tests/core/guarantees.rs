@@ -1,4 +1,5 @@
-//! What people rely on, each promise by its name: the scenarios that show it kept, and what scenarios cannot say.
+//! One test for each guarantee that users rely on. Most run scenario files; the rest check what scenarios cannot
+//! express.
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;
@@ -25,7 +26,6 @@ fn scenario(name: &str) -> String {
     found.expect("a scenario of that name").1
 }
 
-/// Plays the scenarios of these files.
 fn run_scenarios(names: &[&str]) {
     for name in names {
         assert_eq!(run(name, &scenario(name)), Ok(()));
@@ -75,7 +75,7 @@ fn schema_violation_is_rejected_on_every_path() {
     run_scenarios(&["verdicts.txt", "schema-on-every-path.txt"]);
 }
 
-/// The judgement that the last approval of `world` carried.
+/// The verdict attached to the last approval in `world` that had one.
 fn last_verdict(world: &World) -> Option<Verdict> {
     let carried = |entry: &LoggedProposal| {
         if let Command::ApproveRequest(review) = &entry.proposal.command {
@@ -135,7 +135,7 @@ fn releasing_namespace_keeps_published_values() {
     run_scenarios(&["release.txt", "claims.txt"]);
 }
 
-/// A value that goes through everything, with a target that hears of it.
+/// A scenario that takes one value through draft, review and publication, with a webhook target.
 const CANARY: &str = "
     at 0 operator initialises c1 admins=root
       => initialised c1 [cluster.initialised]
@@ -208,7 +208,7 @@ fn sensitive_version_stays_sensitive_after_rollback() {
         ..Verdict::default()
     });
     world.apply(Command::PutEntry(secret)).expect("a direct write");
-    // No schema calls the key sensitive any more.
+    // No schema marks the key as sensitive any more.
     world.put("bob", "2").expect("a direct write");
     let back = RequestSpec {
         operation: Operation::Rollback,

@@ -1,4 +1,4 @@
-//! What random histories must have done: a proof that tried nothing proves nothing.
+//! Checks that the random histories reach every interesting case, so that the invariant tests are not vacuous.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use confman_testing::world::{LoggedProposal, World, changes_governed_state, line
 use crate::invariants::sample_worlds;
 use crate::oracle::version_of;
 
-/// What must be done, and how often at least in so many histories.
+/// Each case, and how often it must occur in `HISTORIES` histories.
 const MIN_COUNTS: [(&str, usize); 25] = [
     ("a change set is published", 10),
     ("a change set is superseded", 2),
@@ -45,7 +45,7 @@ const MIN_COUNTS: [(&str, usize); 25] = [
 ];
 const HISTORIES: usize = 1024;
 
-/// The state that a history has come to, and what was done on the way.
+/// Replays histories and counts the cases that they reach.
 #[derive(Default)]
 struct Coverage {
     state: MemoryState,
@@ -171,7 +171,7 @@ impl Coverage {
         self.count("a deletion is published by hand", is_published && is_deletion(request));
     }
 
-    /// Published or of the past, by whomever.
+    /// Counts the cases of a request that was published or superseded, automatically or manually.
     fn on_decided(&mut self, request: &PublishRequest) {
         let is_published = request.state == RequestState::Published;
         let is_superseded = request.state == RequestState::Superseded;

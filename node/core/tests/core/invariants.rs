@@ -1,4 +1,5 @@
-//! What must hold after any history, judged by the log alone and not by what the state says of itself.
+//! Property tests of the invariants that must hold after any random history, checked from the log rather than the
+//! state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -99,7 +100,7 @@ proptest! {
             };
             let published = entry.applied.changes.iter().any(in_force);
             let reviewed = matches!(entry.proposal.command, Command::ApproveRequest(_));
-            // Newer settings withdraw those that still wait.
+            // Newer settings also withdraw a pending governance request.
             let withdrawn = entry.applied.changes.iter().any(|change| {
                 matches!(change, Change::PutRequest(request) if request.state == RequestState::Withdrawn)
             });
@@ -145,7 +146,7 @@ proptest! {
     }
 }
 
-/// The worlds after `count` histories that are the same on every run.
+/// The worlds after `count` random histories, which are the same on every run.
 pub(crate) fn sample_worlds(count: usize) -> impl Iterator<Item = World> {
     let mut runner = TestRunner::deterministic();
     let strategy = any_history();

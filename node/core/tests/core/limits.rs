@@ -1,4 +1,4 @@
-//! Every limit: what is just within is taken, one more is refused.
+//! Boundary tests: each limit accepts its maximum and rejects one more.
 
 use confman_core::access::Role;
 use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow};
@@ -49,7 +49,7 @@ fn bootstrap(change: impl FnOnce(&mut InitialiseCluster)) -> String {
     result_label(&world.apply(command))
 }
 
-/// `ok` at the limit and a refusal one above it.
+/// Asserts that `limit` is accepted and `limit + 1` is rejected.
 fn assert_limit(limit: usize, outcome: impl Fn(usize) -> String) {
     assert_eq!(outcome(limit), "ok", "at the limit {limit}");
     assert_eq!(outcome(limit + 1), "InvalidField", "above the limit {limit}");
@@ -234,7 +234,7 @@ fn stamp_key_needs_valid_id_and_public_key() {
     for bad in ["", "a b", "a/b", "ü"] {
         assert_eq!(register(bad, None), "InvalidField", "{bad:?}");
     }
-    // The point of order one would accept signatures that nobody made; 2 is no y coordinate of a point.
+    // The point of order one would accept forged signatures, and 2 is not the y coordinate of any point.
     let mut identity = vec![0; 32];
     identity[0] = 1;
     let mut no_point = vec![0; 32];

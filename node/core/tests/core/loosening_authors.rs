@@ -1,5 +1,5 @@
-//! Two admins edit one file with the settings of `/`, refuse and agree, in every order: nobody agrees to their own words, and
-//! whatever one of them wants can still come about.
+//! Two admins edit one manifest for `/`, and approve or reject it, in every order. Neither may approve a loosening that
+//! they wrote, and either can still get any change approved.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,14 +16,14 @@ use confman_core::state::StateView as _;
 use confman_testing::builders::{governance, initialise, proposal, put_namespace_command, settings, workflow};
 
 const ADMINS: [&str; 2] = ["ann", "amy"];
-/// Who may become a viewer: each is a loosening of its own.
+/// The users who may become viewers. Each is a separate loosening.
 const VIEWERS: [&str; 2] = ["eve", "zoe"];
-/// Most acts in a row.
+/// Maximum actions in a sequence.
 const DEPTH: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
 enum Action {
-    /// Writes the file anew, with these viewers, and asks for what it says.
+    /// Rewrites the manifest with these viewers and submits it.
     Write(usize, &'static [&'static str]),
     Approve(usize),
     Reject(usize),
@@ -48,7 +48,7 @@ const ACTIONS: [Action; 12] = [
 struct Model {
     memory: MemoryState,
     index: u64,
-    /// The viewers in the file, and which admin wrote each.
+    /// The viewers in the manifest, and which admin wrote each.
     manifest: BTreeMap<&'static str, usize>,
     requester: usize,
     history: Vec<Action>,
@@ -107,7 +107,8 @@ impl Model {
         written.expect("an admin may ask for it");
     }
 
-    /// What `admin` says about the request that waits; none if none does, or it does not count.
+    /// Reviews the open request as `admin`. Returns its new state, or `None` if there is no request or the review is
+    /// rejected.
     fn review(&mut self, admin: usize, to_command: fn(ReviewRequest) -> Command) -> Option<RequestState> {
         let open = self.memory.requests().find(|request| !request.state.is_final())?;
         let review = AuthenticatedReview {
@@ -149,7 +150,7 @@ impl Model {
         }
     }
 
-    /// Each admin can have each viewer once the other one agrees, having taken out of the file what is not in force.
+    /// Asserts that either admin can still add either viewer with the other's approval, after clearing the manifest.
     fn assert_not_stuck(&self) {
         for admin in 0..ADMINS.len() {
             for viewer in VIEWERS {

@@ -1,4 +1,5 @@
-//! The rules, from outside: scenarios, exhaustive tables, invariants over random histories, and shared vectors.
+//! Tests of the governance rules through the public API: scenarios, exhaustive tables, invariants over random
+//! histories, and shared test vectors.
 
 mod audit_trail;
 mod declarations;

@@ -1,8 +1,8 @@
-//! Every way that drafts, requests and reviews can go, up to a depth, with the real rules: three people (one of them with
-//! two logins), one robot, two requests for one key. Each command can be given at any time and again, so that all orders
-//! and all repeats are covered; an approval may also carry the digest of the other request.
+//! An exhaustive, bounded model check of drafts, requests and reviews against the real rules.
 //!
-//! What should have happened is kept beside the state and told by other rules than the ones under test.
+//! The model has three people (one with two logins), one robot, and two requests for one key. Every command can be
+//! issued at any time and repeatedly, which covers all orders and retries. An approval may also carry the other
+//! request's digest. An independent oracle tracks what should have happened.
 
 mod action;
 mod oracle;
@@ -27,7 +27,7 @@ use oracle::Oracle;
 
 use crate::oracle::version_of;
 
-/// Every login, and who is behind it.
+/// Every login, and the person behind it.
 const LOGINS: [(&str, &str); 5] = [
     ("user:ada", "ada"),
     ("user:ada-admin", "ada"),
@@ -36,16 +36,16 @@ const LOGINS: [(&str, &str); 5] = [
     ("serviceaccount:ci/bot", ROBOT),
 ];
 const ROBOT: &str = "robot";
-/// Who writes drafts and who asks, so that the model stays small: whoever matters does.
+/// The logins that write drafts and that submit. Limited to the interesting ones, to keep the model small.
 const WRITERS: [usize; 3] = [1, 2, 4];
 const REQUESTERS: [usize; 3] = [0, 3, 4];
-/// Who publishes by hand: someone who asks, someone who does not, and the robot.
+/// The logins that publish manually: a requester, a non-requester and the robot.
 const PUBLISHERS: [usize; 3] = [0, 2, 4];
 const FIRST_INDEX: u64 = 100;
-/// Most commands in a row; more with `CONFMAN_MODEL_DEPTH`.
+/// Maximum commands in a sequence. `CONFMAN_MODEL_DEPTH` overrides it.
 const DEPTH: usize = 5;
 
-/// The state of the cluster, and what was heard.
+/// The real state, and the oracle's view of it.
 #[derive(Clone, Debug)]
 struct State {
     memory: MemoryState,
@@ -53,7 +53,7 @@ struct State {
 }
 
 impl Hash for State {
-    /// All that rules look at; not times, places in the log, the order of approvals, and by which login a person gave one.
+    /// Hashes only what the rules depend on. Ignores times, log positions, the order of approvals and the login used.
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.oracle.hash(state);
         for request in self.memory.requests() {
@@ -70,7 +70,7 @@ impl Hash for State {
     }
 }
 
-/// The model, by how it publishes.
+/// The model's configuration.
 struct Model {
     publish: Option<PublishMode>,
     /// Every request is a change set that gives a second key the same value.
@@ -126,10 +126,10 @@ impl Model {
         }
     }
 
-    /// What may be tried: everything, whoever may do it.
+    /// Every action to try in `state`, whether or not it is allowed.
     fn actions(&self, state: &State) -> Vec<Action> {
         let mut actions = Vec::new();
-        // The first value is called 1 without loss.
+        // By symmetry, the first value can always be 1.
         let is_first = state.oracle.draft.is_none() && state.oracle.requests.is_empty();
         let values = if is_first { &[1][..] } else { &[1, 2] };
         for value in values.iter().copied() {
@@ -140,7 +140,7 @@ impl Model {
                 }
             }
         }
-        // Of requests that nobody has asked for, too: commands may come in any order.
+        // Include requests that were not submitted yet, since commands may arrive in any order.
         let digests = state.oracle.requests.len().max(1);
         for request in 0..2 {
             for login in 0..LOGINS.len() {
@@ -160,7 +160,7 @@ impl Model {
         actions
     }
 
-    /// What `act` changes; nothing if it was refused.
+    /// The changes that `action` makes; empty if it is rejected.
     fn changes(last: &State, action: Action) -> Vec<Change> {
         let at = LogPosition {
             term: 1,
@@ -171,7 +171,7 @@ impl Model {
         applied.result.map_or_else(|_| Vec::new(), |_| applied.changes)
     }
 
-    /// The state after `act`, which made `changes`.
+    /// The state after `action`, which made `changes`.
     fn after(last: &State, action: Action, changes: Vec<Change>) -> State {
         let mut next = last.clone();
         let newest = changes.iter().find_map(version_of).cloned();
@@ -191,8 +191,8 @@ impl Model {
         next
     }
 
-    /// Goes every way of at most `depth` commands, shortest first. States that the rules cannot tell apart are looked at
-    /// once. The last command is one that may publish: that no other does is seen before.
+    /// Explores all sequences of up to `depth` commands breadth-first, visiting equivalent states once. The last
+    /// command is always one that may publish; earlier steps already check that no other command does.
     fn explore(&self, depth: usize) -> Exploration {
         let mut exploration = Exploration::default();
         let mut seen = BTreeSet::new();
@@ -224,7 +224,7 @@ impl Model {
     }
 }
 
-/// True of a version, and of a request that is over.
+/// Returns whether `change` writes a version or closes a request.
 fn is_decision(change: &Change) -> bool {
     matches!(change, Change::PutRequest(request) if request.state.is_final()) || version_of(change).is_some()
 }
@@ -235,7 +235,7 @@ fn fingerprint(state: &State) -> u64 {
     hasher.finish()
 }
 
-/// What was come upon.
+/// Statistics and violations from an exploration.
 #[derive(Debug, Default)]
 struct Exploration {
     states: usize,
@@ -260,7 +260,7 @@ impl Exploration {
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "how long the model runs is no part of the rules"
+    reason = "the variable only sets how deep the test explores"
 )]
 fn depth() -> usize {
     let given = std::env::var("CONFMAN_MODEL_DEPTH").ok();

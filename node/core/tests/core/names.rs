@@ -1,4 +1,4 @@
-//! Paths, keys, ids, times and principals: what is a name, what is none, and what names the same thing.
+//! Tests parsing, formatting and equality of paths, keys, IDs, times and principals.
 
 use std::collections::BTreeSet;
 

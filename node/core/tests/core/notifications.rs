@@ -1,4 +1,4 @@
-//! Who is told by webhook of which transition, how much may wait for one target, and values that are due for rotation.
+//! Tests which events queue webhook deliveries, the per-target queue limit, and rotation notices.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Judges publications by the log alone: what was proposed and whether it was accepted, with rules written a second time.
+//! A test oracle that checks every publication from the log alone, with an independent implementation of the rules.
 
 mod keys;
 mod pending;
@@ -25,7 +25,7 @@ use pending::Pending;
 use requests::TrackedRequest;
 use rights::Rights;
 
-/// What follows from the accepted entries so far.
+/// The oracle's model of the cluster, built from the accepted log entries so far.
 #[derive(Default)]
 pub(crate) struct Oracle {
     cluster: Option<ClusterId>,
@@ -35,12 +35,12 @@ pub(crate) struct Oracle {
     keys: Keys,
     requests: BTreeMap<String, TrackedRequest>,
     nonces: BTreeSet<String>,
-    /// What waits for another admin, by request.
+    /// Governance requests that await a second admin, by request ID.
     pending: BTreeMap<String, Pending>,
 }
 
 impl Oracle {
-    /// Takes in one entry; fails the test if it published what should not have been.
+    /// Updates the model with one log entry. Panics if the entry published something that the rules forbid.
     pub(crate) fn check_entry(&mut self, entry: &LoggedProposal) {
         let (Ok(outcome), true) = (&entry.applied.result, changes_governed_state(&entry.applied)) else {
             return;
@@ -48,7 +48,7 @@ impl Oracle {
         let published: Vec<&Version> = entry.applied.changes.iter().filter_map(version_of).collect();
         let mut may_publish = false;
         if let Outcome::GovernancePending { request_id, .. } = outcome {
-            // What waits for others is not in force.
+            // A pending change is not in force yet.
             let pending = Pending::from_command(&entry.proposal.command);
             self.pending.insert(request_id.to_string(), pending);
             return;
@@ -132,7 +132,7 @@ impl Oracle {
         }
     }
 
-    /// Nobody has a key that a namespace above keeps for itself.
+    /// Asserts that no ancestor has marked the published key as final.
     fn assert_not_final(&self, version: &Version) {
         let above = self.rights.inherited(version.namespace.as_str());
         let is_final = |above: &&str| {
@@ -163,7 +163,7 @@ impl Oracle {
         );
     }
 
-    /// A version that nobody was asked about.
+    /// Checks a version that was published without review.
     fn on_direct_write(
         &self,
         by: &Actor,
@@ -185,7 +185,7 @@ impl Oracle {
         self.assert_role(by, Role::Publisher, namespace);
     }
 
-    /// Fails unless `who` has at least this role.
+    /// Asserts that `who` has at least `min_role`.
     fn assert_role(&self, who: &Actor, min_role: Role, namespace: &NamespacePath) {
         let rank = self.rights.strongest_role(namespace.as_str(), who);
         assert!(
@@ -205,7 +205,7 @@ pub(crate) fn version_of(change: &Change) -> Option<&Version> {
     }
 }
 
-/// Every key of a history is made of its id, so that a forgery shows.
+/// Verifies the signature. Test signing keys are derived from their IDs, so a forgery is detectable.
 fn assert_signed<S: Statement>(signed: &Signed<S>) {
     let signature = Signature::from_slice(&signed.signature).expect("64 bytes");
     let public = signing_key(&signed.key_id).verifying_key();

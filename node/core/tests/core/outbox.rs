@@ -1,4 +1,4 @@
-//! The outbox of webhooks: one delivery for each event and target, and each attempt counts once.
+//! Tests the webhook outbox: one delivery per event and target, and each attempt counts once.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ const REFUSED: DeliveryResult = DeliveryResult::Refused {
 };
 const DELIVERED: DeliveryResult = DeliveryResult::Delivered { status: 204 };
 
-/// A namespace without review whose target `hook` hears of what is published.
+/// An unreviewed namespace whose target `hook` subscribes to publish events.
 fn world() -> World {
     let mut world = World::with_floor(UNREVIEWED);
     let target = WebhookTarget {

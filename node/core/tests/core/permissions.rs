@@ -1,4 +1,4 @@
-//! Who may do what: the table of the domain's rules, written out, and every role trying every command.
+//! Tests the permission table, by trying every action and command with every role.
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
@@ -15,10 +15,10 @@ use confman_testing::builders::{
 };
 use confman_testing::world::World;
 
-/// Where a role is held, seen from the namespace in question.
+/// Where a role is granted, relative to the namespace under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum GrantLocation {
-    /// There.
+    /// In the namespace itself.
     Own,
     /// In its parent, which it inherits from.
     Parent,
@@ -38,7 +38,7 @@ const LOCATIONS: [GrantLocation; 5] = [
     GrantLocation::RootCut,
 ];
 
-/// Which of viewer, editor, publisher and admin may, by the place where the role is held, in the order of [`LOCATIONS`].
+/// Which of viewer, editor, publisher and admin may perform each action, with one column for each of [`LOCATIONS`].
 #[rustfmt::skip]
 const TABLE: [(Action, [&str; 5]); 9] = [
     (Action::ReadPublished,   ["VEPA", "VEPA", "----", "VEPA", "---A"]),
@@ -52,7 +52,7 @@ const TABLE: [(Action, [&str; 5]); 9] = [
     (Action::DeleteNamespace, ["---A", "---A", "----", "---A", "---A"]),
 ];
 
-/// The same, of what people try.
+/// The same table for whole commands.
 #[rustfmt::skip]
 const COMMANDS: [(&str, [&str; 5]); 10] = [
     ("submit",        ["-EPA", "-EPA", "----", "-EPA", "---A"]),
@@ -74,7 +74,7 @@ const LETTERS: [(Role, &str); 4] = [
     (Role::Admin, "A"),
 ];
 
-/// Letters of the roles for which `holds`, a dash for the others.
+/// The letter of each role for which `is_allowed` is true, and a dash for the others.
 fn letters(is_allowed: impl Fn(Role) -> bool) -> String {
     LETTERS
         .iter()
@@ -82,7 +82,7 @@ fn letters(is_allowed: impl Fn(Role) -> bool) -> String {
         .collect()
 }
 
-/// What `/a/b` asks of a world in which nobody yet has the role under test: ada edits, bob publishes.
+/// The base governance of `/a/b`, before the role under test is granted: ada edits and bob publishes.
 fn base_governance(inherit: bool) -> Governance {
     Governance {
         inherit,
@@ -90,7 +90,7 @@ fn base_governance(inherit: bool) -> Governance {
     }
 }
 
-/// Written straight into the state: nobody may widen the roles of a namespace that exists.
+/// Grants a role directly in the state, since granting it by command would need approval.
 fn assign(world: &mut World, at: &str, role: Role, holder: &str) {
     let mut namespace = stored(world, at);
     let roles = &mut namespace.settings.governance.roles;
@@ -98,7 +98,7 @@ fn assign(world: &mut World, at: &str, role: Role, holder: &str) {
     world.state.commit(vec![Change::PutNamespace(Box::new(namespace))]);
 }
 
-/// `/`, `/a` and `/a/b`, where `holder` has `role` at `place`, and ada's request r1 in `/a/b` is pending.
+/// `/`, `/a` and `/a/b`, where `holder` has `role` at `location`, and ada's request r1 in `/a/b` is pending.
 fn world(location: GrantLocation, role: Role, holder: &str) -> World {
     let mut world = World::with_floor(UNREVIEWED);
     let inherits = match location {
@@ -186,7 +186,7 @@ fn subject_without_role_is_denied_everything() {
     }
 }
 
-/// What `name` tries over HTTP, by the name of the command.
+/// Builds the named HTTP `command` for the user `name`.
 fn over_http_command(name: &str, command: &str) -> Command {
     let actor = caller(name);
     match command {
@@ -225,7 +225,7 @@ fn over_http_command(name: &str, command: &str) -> Command {
     }
 }
 
-/// What `name` tries in the world, by the name of the command.
+/// Applies the named `command` as the user `name`, and returns the result's label.
 fn attempt(world: &mut World, name: &str, command: &str) -> String {
     let result = match command {
         "submit" => world.submit_spec(name, "r2", spec("b", "limit", "2")),

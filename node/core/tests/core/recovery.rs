@@ -1,4 +1,4 @@
-//! A cluster that is made of what another one has left.
+//! Tests recovering a cluster from the state of a lost one, and the other maintenance commands.
 
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
@@ -17,7 +17,7 @@ fn recovery(world: &World, id: &str) -> Command {
     recovery_at(id, world.next_position().index - 1, RecoveryCause::Backup)
 }
 
-/// A recovery as the cluster `id` that keeps the log up to `kept_index`.
+/// A command that recovers as the cluster `id`, keeping the log up to `kept_index`.
 fn recovery_at(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
     Command::RecoverCluster(RecoverCluster {
         cluster_id: cluster_id(id),

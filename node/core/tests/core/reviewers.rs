@@ -1,4 +1,4 @@
-//! What readers are told about who may agree is what apply then lets happen.
+//! Tests that the reviewer queries agree with what apply actually accepts.
 
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
@@ -15,8 +15,8 @@ fn waits_for_name(world: &World, request: &PublishRequest, name: &str) -> bool {
     waits_for(request, &lineage, &world.cluster().identity, &actor)
 }
 
-/// Whether an approval by `name` would be counted now, or is refused for the sake of the key alone, which a namespace above
-/// has come to keep: that is no matter of who approves.
+/// Returns whether an approval by `name` would count now. A `FinalKey` rejection counts too, since it does not depend
+/// on the approver.
 fn would_be_counted(world: &World, request: &PublishRequest, name: &str) -> bool {
     let id = request.id.as_str();
     let statement = world.review_statement(name, id, Decision::Approve);

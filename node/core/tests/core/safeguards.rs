@@ -1,4 +1,4 @@
-//! Rollout settings are governed: an admin changes them, and weakening them needs a second one.
+//! Tests that rollout settings are governed: an admin changes them, and weakening them needs a second admin.
 
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;

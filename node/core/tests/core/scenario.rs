@@ -1,14 +1,15 @@
-//! Runs a scenario: a text file of what people do and what comes of it.
+//! Runs scenario files: text scripts of user actions and their expected results.
 //!
 //! ```text
 //! at 10 ada submits r1 to=payments key=rate value=1000
 //!   => PendingReview [request.submitted]
 //! ```
-//! A line says when (seconds since the bootstrap), who, what they do, to what, and options; the next one what must come of it:
-//! the outcome with the audit events in brackets or `(unchanged)`, or `refused` and the reason. `live PATH KEY`,
-//! `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID` and `deliveries` look at the state. People are
-//! `ada`, or `ada+staff` with groups; over HTTP also any subject. Requests made over HTTP get a name by `called=ID`, and
-//! `repeat=KEY` names a call. `#` begins a remark.
+//! An action line gives the time in seconds since bootstrap, the user, a verb, its target and options. The next line is
+//! the expected result: the outcome with its audit events in brackets or `(unchanged)`, or `refused` and the reason.
+//!
+//! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID` and `deliveries` query the
+//! state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject. `called=ID` names a request
+//! made over HTTP, `repeat=KEY` sets an idempotency key, and `#` starts a comment.
 
 mod http;
 mod step;
@@ -26,12 +27,12 @@ use confman_testing::builders::{action_name, key, path, reason, seconds, user};
 use confman_testing::world::World;
 use step::Step;
 
-/// Runs the scenario `text` of the file `name`; the first result that is another than the one written is an error.
+/// Runs the scenario `text` from the file `name`. Fails at the first unexpected result.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
     run_to_world(name, text).map(|_| ())
 }
 
-/// The same, with the world that it ends in.
+/// Like `run`, but returns the final world.
 pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
     let mut runner = ScenarioRunner {
         world: World::empty(),
@@ -55,15 +56,14 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
     Ok(runner.world)
 }
 
-/// A scenario being played.
 struct ScenarioRunner {
     world: World,
-    /// Id by the name that the scenario gives to a request.
+    /// Request IDs by the names that the scenario gives them.
     names: BTreeMap<String, String>,
 }
 
 impl ScenarioRunner {
-    /// What comes of one line.
+    /// Executes one line and formats its result.
     fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
@@ -115,7 +115,7 @@ fn request_of(applied: &Transition) -> Option<String> {
     }
 }
 
-/// What a line that only looks sees.
+/// Executes a line that only queries the state.
 fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> String {
     let shown = |version: confman_core::entry::Version| {
         let value = version
@@ -214,7 +214,7 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
     text
 }
 
-/// Everybody that a scenario names exists only by being named.
+/// Scenario users need no setup; naming one creates it.
 #[test]
 fn scenario_user_syntax_parses_groups() {
     assert_eq!(user("ada+staff").groups, ["staff"]);

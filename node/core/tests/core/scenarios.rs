@@ -1,4 +1,4 @@
-//! Plays every scenario of the folder `tests/scenarios`.
+//! Runs every scenario in `tests/scenarios`.
 
 use std::path::Path;
 

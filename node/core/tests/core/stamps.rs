@@ -1,4 +1,4 @@
-//! A stamp counts for exactly what it was made for, once, while its key lives.
+//! Tests that a stamp is valid only for what it was made for, only once, and only until its key expires.
 
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
@@ -14,14 +14,14 @@ use confman_testing::builders::{
 };
 use confman_testing::world::World;
 
-/// Each decision on r1, by somebody who may make it.
+/// Each decision on r1, with a user who may make it.
 const REVIEWS: [(&str, Decision); 3] = [
     ("bob", Decision::Approve),
     ("bob", Decision::Reject),
     ("ada", Decision::Withdraw),
 ];
 
-/// `/payments`, and ada's request r1 for two approvals.
+/// A world with `/payments` and ada's request r1, which needs two approvals.
 fn world() -> World {
     let mut world = World::with_payments(workflow(2));
     world.submit("ada", "r1", "1000").expect("a submission");
@@ -41,7 +41,7 @@ fn submit(world: &mut World, spec: RequestSpec, requester: Signed<RequesterState
     result_label(&world.apply(submission(spec, requester)))
 }
 
-/// What comes of a submission whose statement was changed before it was signed.
+/// The result of a submission whose statement is changed before signing.
 fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
     let mut world = world();
     let desired = spec("payments", "limit", "5");
@@ -50,7 +50,7 @@ fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
     submit(&mut world, desired, sign(statement, KEY))
 }
 
-/// What comes of each review of r1 whose statement was changed before it was signed.
+/// The result of each review of r1 whose statement is changed before signing.
 fn review_with(change: impl Fn(&mut ReviewStatement)) -> Vec<String> {
     let outcome = |(name, decision)| {
         let mut world = world();
@@ -152,7 +152,6 @@ fn review_stamp_is_bound_to_its_decision() {
     }
 }
 
-/// One change of a statement.
 type Forgery = fn(&mut GovernanceStatement);
 
 #[test]
@@ -179,7 +178,6 @@ fn governance_stamp_is_bound_to_cluster_object_path_and_fields() {
     }
 }
 
-/// One change of what was stamped.
 type Alteration<'a> = &'a dyn Fn(&mut NamespaceSettings);
 
 #[test]
@@ -222,7 +220,7 @@ fn declaration_from_undelegated_namespace_is_rejected() {
     assert_eq!(result_label(&world.apply_declaration(&command)), "NotDelegated");
 }
 
-/// The four commands that carry a stamp, each signed by `sign`.
+/// One command for each use of a stamp, signed by `signer` under the ID `key_id`.
 fn stamped_commands(world: &World, key_id: &str, signer: &str) -> Vec<Command> {
     let desired = spec("payments", "limit", "5");
     let requester = signed(world.requester_statement("ada", "r2", &desired), key_id, signer);

@@ -1,4 +1,4 @@
-//! What each thing that people do makes of a request in each state.
+//! Tests the state machine of a publish request: every action in every state.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use confman_core::state::Change;
 use confman_testing::builders::{action_name, reason, sign, spec, stamped_review_command, workflow};
 use confman_testing::world::World;
 
-/// Ada asked, carol has approved where two must; bob may review, eve may not, dan may review and rejected or approved last.
+/// The expected result of each action. Ada is the requester and carol has approved; bob may review and eve may not.
 const TABLE: &str = "
 PendingReview
   approve by requester: refused SelfApproval
@@ -113,14 +113,14 @@ const ATTEMPTS: [(&str, Attempt); 13] = [
     ("reject after approving", |world| _ = world.reject("carol", "r1")),
 ];
 
-/// A world in which carol has approved ada's request r1, and which then came to be in `state`.
+/// A world in which carol has approved ada's request r1, which is now in `state`.
 fn world(state: RequestState) -> World {
     let mut world = World::with_request(workflow(3));
     world.approve("carol", "r1").expect("an approval");
     match state {
         RequestState::PendingReview => {}
         RequestState::Approved => {
-            // Passed through within one log entry, so it is written here by hand.
+            // Automatic publishing passes through this state within one log entry, so set it directly.
             let mut request = world.request("r1").expect("it exists");
             request.state = RequestState::Approved;
             world.state.commit(vec![Change::PutRequest(Box::new(request))]);
@@ -143,7 +143,7 @@ fn world(state: RequestState) -> World {
     world
 }
 
-/// What came of the last thing that was tried.
+/// Formats the result of the last command.
 fn outcome(world: &World) -> String {
     let last = world.log.last().expect("something was tried");
     if let Err(rejection) = &last.applied.result {

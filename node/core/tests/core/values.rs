@@ -1,4 +1,4 @@
-//! Values are kept exactly or refused, and equal values have equal digests.
+//! Tests that values are stored exactly or rejected, and that equal values have equal digests.
 
 use confman_core::canonical_json::canonical_json;
 use confman_core::value::{ConfigValue, ValueError, ValueType, canonical_json_text};

@@ -1,4 +1,4 @@
-//! Digests and stamps that another program computed: whoever agrees with these files agrees with us.
+//! Checks digests and stamps against shared test vectors that an independent implementation computed.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

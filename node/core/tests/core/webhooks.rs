@@ -1,4 +1,4 @@
-//! Webhook targets, which events reach them, and when a failed delivery is tried again.
+//! Tests webhook target validation, event routing and the retry schedule.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! INI: objects as sections, text as it is, and other values as JSON.
+//! Writes INI: objects become sections, strings are written verbatim, and other values as JSON.
 
 use serde_json::{Map, Value};
 
@@ -8,7 +8,7 @@ use crate::options::Quotes;
 use crate::read::ini::read;
 use crate::tree::{self, Node};
 
-/// The INI of `document`. INI has no escapes, so whatever would be read back differently is refused.
+/// Renders `document` as INI. INI has no escapes, so anything that would parse back differently is rejected.
 pub fn to_ini(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
     for (name, value) in document.iter().filter(|(_, value)| !value.is_object()) {
@@ -35,7 +35,7 @@ fn render_entry(name: &str, value: &Value) -> Result<String, ExportError> {
     check_round_trip(format!("{}\n", line.trim_end()), name, tree::Value::Text(text))
 }
 
-/// `written`, if it is read back as the member `name` with `value`.
+/// Returns `written` if it parses back as the member `name` with `value`.
 fn check_round_trip(written: String, name: &str, value: tree::Value) -> Result<String, ExportError> {
     let expected = tree::Value::Map(vec![(name.to_owned(), Node::new(1, value))]);
     let read = read(&written, Some(Quotes::Keep), &mut Report::default());

@@ -1,18 +1,18 @@
-//! TOML: objects as tables, and arrays on one line.
+//! Writes TOML: objects become tables, and arrays go on one line.
 
 use serde_json::{Map, Value};
 
 use super::ExportError;
 use crate::resolve::json_string;
 
-/// The TOML of `document`, which must have no null.
+/// Renders `document` as TOML. Fails if it contains a null.
 pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
     write_table(document, "", &mut out)?;
     Ok(out.trim_start().to_owned())
 }
 
-/// Writes the members of the table whose header, with a dot at its end, is `path`.
+/// Writes the members of one table. `path` is its header followed by a dot, or empty at the top level.
 fn write_table(members: &Map<String, Value>, path: &str, out: &mut String) -> Result<(), ExportError> {
     for (name, value) in members.iter().filter(|(_, value)| !value.is_object()) {
         let null = || ExportError::new(&format!("{path}{name}"), "TOML has no null");

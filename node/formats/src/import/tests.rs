@@ -1,4 +1,4 @@
-//! Files of each format, and what an import makes of them.
+//! Tests the import of files in each format.
 
 use base64::Engine as _;
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ fn values(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Value {
         .collect()
 }
 
-/// Each warning and error as its severity, line and the options that it offers.
+/// Returns each warning and error as a string of its severity, line and suggested options.
 fn findings(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Vec<String> {
     let messages = import_file(name, bytes, query).messages.into_iter();
     let messages = messages.filter(|message| message.severity > Severity::Note);

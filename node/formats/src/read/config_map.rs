@@ -1,4 +1,4 @@
-//! The manifest of a `ConfigMap`, whose entries are the keys.
+//! Reads the entries of a `ConfigMap` manifest as keys.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use crate::message::Message;
 use crate::tree::{Members, Node, Value};
 
-/// The kind of a manifest of Kubernetes' core API group.
+/// Returns the `kind` of a manifest, if it belongs to Kubernetes' core API group.
 pub(crate) fn kind(document: &Node) -> Option<&str> {
     let field = |name| document.member(name)?.value.scalar_text();
     field("kind").filter(|_| field("apiVersion") == Some("v1"))

@@ -1,4 +1,4 @@
-//! The output of `consul kv export`: a JSON array of keys with values in base64.
+//! Reads the output of `consul kv export`: a JSON array of keys with base64 values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -7,7 +7,7 @@ use crate::message::{Message, Report, excerpt};
 use crate::options::Options;
 use crate::tree::{Members, Node, Value};
 
-/// Whether `document` has the shape of an export.
+/// Returns `true` if `document` has the shape of a Consul export.
 pub(crate) fn is_export(document: &Node) -> bool {
     let is_entry = |entry: &Node| {
         ["key", "flags", "value"]
@@ -17,7 +17,7 @@ pub(crate) fn is_export(document: &Node) -> bool {
     matches!(&document.value, Value::List(entries) if !entries.is_empty() && entries.iter().all(is_entry))
 }
 
-/// The keys below the chosen folder.
+/// Returns the keys in the selected Consul folder, named relative to it.
 pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let malformed = |line| Message::error("expected the output of `consul kv export`").at_line(line);
     let Value::List(entries) = &document.value else {
@@ -66,7 +66,7 @@ pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -
     Ok(members)
 }
 
-/// The folder that key names are relative to: empty, or with a `/` at its end.
+/// Returns the `prefix` option or else the keys' common folder. The result is empty or ends with `/`.
 fn base_folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) -> String {
     if let Some(prefix) = &options.prefix {
         return normalize_folder(prefix);
@@ -83,7 +83,7 @@ fn base_folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) ->
     common.to_owned()
 }
 
-/// A prefix as the start of Consul keys.
+/// Normalizes a folder prefix to be empty or to end with `/`, without a leading slash.
 pub(crate) fn normalize_folder(prefix: &str) -> String {
     match prefix.trim_matches('/') {
         "" => String::new(),

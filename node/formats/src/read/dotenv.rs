@@ -1,6 +1,7 @@
-//! dotenv, as most of its libraries read it, without interpolation.
+//! Reads dotenv files as most dotenv libraries do, but without interpolation.
 //!
-//! The `dotenvy` crate always expands `$NAME`, also from the environment of the process, and reports no line numbers.
+//! The `dotenvy` crate is not used: it always expands `$NAME`, also from the process environment, and reports no line
+//! numbers.
 
 use crate::lines::LineIndex;
 use crate::message::{Message, Report};
@@ -50,7 +51,7 @@ fn split_line(text: &str) -> (&str, &str) {
     text.split_at(text.find('\n').unwrap_or(text.len()))
 }
 
-/// The name at the start of `text`, and what follows its `=`.
+/// Splits `text` into the variable name and the text after its `=`.
 fn split_name(text: &str) -> Option<(&str, &str)> {
     let (name, _) = split_line(text).0.split_once('=')?;
     let after = &text[name.len() + 1..];
@@ -132,7 +133,8 @@ impl ValueReader<'_> {
         for (at, _) in value.match_indices('$') {
             self.check_reference(&value[at + 1..]);
         }
-        // The only escape outside quotes, because an export has no other way to end a value with a backslash.
+        // Trailing backslashes are the only escape outside quotes, because an export has no other way to end a value
+        // with one.
         let stem = value.trim_end_matches('\\');
         let trailing = value.len() - stem.len();
         let escapes = if trailing % 2 == 0 && !stem.contains('\\') {

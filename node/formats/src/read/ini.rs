@@ -1,7 +1,8 @@
-//! INI, as Python's `configparser` reads it, with case kept, names before the first section, and names without a value.
+//! Reads INI files as Python's `configparser` does, but preserves case and allows names before the first section or
+//! without a value.
 //!
-//! The `rust-ini` crate keeps no line numbers for entries, which messages need, and joins a line that ends with a backslash
-//! (`dir = C:\data\`) to the next even with escapes turned off.
+//! The `rust-ini` crate is not used: it keeps no line numbers for entries, which messages need, and joins a line that
+//! ends with a backslash (`dir = C:\data\`) to the next even with escapes turned off.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +11,13 @@ use crate::options::Quotes;
 use crate::syntax::SyntaxError;
 use crate::tree::{Budget, Members, Node, Value};
 
-/// Each section is an object. Lines end with LF.
+/// Parses INI text with LF line endings. Each section becomes an object.
 pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, SyntaxError> {
     let (mut top, mut budget) = (Members::new(), Budget::default());
     let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
     let mut members = &mut top;
-    // The indentation of the last name, if its value can go on, and the blank lines since.
+    // The indentation of the last name, if its value may continue on the next line, and the number of blank lines
+    // since.
     let (mut open, mut blanks) = (None, 0);
     for (line, whole) in (1..).zip(text.split('\n')) {
         let content = whole.trim();
@@ -100,7 +102,6 @@ fn parse_member<'t>(
     Ok((name, Value::Text(value.to_owned())))
 }
 
-/// A value without its quotes and its trailing comment.
 fn strip_quotes_and_comment(written: &str) -> &str {
     for quote in ['"', '\''] {
         let quoted = written.strip_prefix(quote).and_then(|rest| rest.split_once(quote));

@@ -1,4 +1,4 @@
-//! JSON with comments and trailing commas.
+//! Reads JSON, allowing comments and trailing commas.
 
 use jsonc_parser::ast;
 use jsonc_parser::common::Ranged as _;
@@ -7,7 +7,7 @@ use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Node, Spelling, Value};
 
-/// The value; none if there are only comments.
+/// Parses JSON text. Returns `None` if it contains only comments.
 pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
     let convert = |value| convert(value, 0, &LineIndex::new(text), &mut Budget::default());
     syntax::parse_json(text)?.map(convert).transpose()

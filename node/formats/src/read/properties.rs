@@ -1,7 +1,7 @@
-//! Java properties, as `java.util.Properties.load` reads them, in the documents that Spring separates by `#---`.
+//! Reads Java properties as `java.util.Properties.load` does, split into documents at Spring's `#---` separator.
 //!
-//! The `java-properties` crate refuses surrogate pairs, which is how Java writes an emoji. It also returns only unescaped
-//! text, so a dropped backslash or a missing separator could not be reported.
+//! The `java-properties` crate is not used: it rejects surrogate pairs, which is how Java writes an emoji. It also
+//! returns only unescaped text, so a dropped backslash or a missing separator could not be reported.
 
 use crate::message::{Message, Report};
 use crate::options::Quotes;
@@ -10,7 +10,7 @@ use crate::tree::{Budget, Members, Node, Value};
 
 const BLANK: [char; 3] = [' ', '\t', '\u{c}'];
 
-/// The documents that are not empty. Lines end with LF.
+/// Parses text with LF line endings, and returns its non-empty documents.
 pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
     let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), Budget::default());
     let mut lines = (1..).zip(text.split('\n'));
@@ -94,7 +94,7 @@ fn parse_member(
     Ok((name, Node::new(line, Value::Text(value.to_owned()))))
 }
 
-/// The text, and whether a backslash escaped something that needs no escape.
+/// Returns the unescaped text and whether a needless backslash was dropped, or `None` for a malformed escape.
 fn unescape(text: &str) -> Option<(String, bool)> {
     let (mut units, mut drops_backslash) = (Vec::new(), false);
     let mut characters = text.chars();

@@ -1,4 +1,4 @@
-//! TOML.
+//! Reads TOML into a `Node` tree, keeping member order and the spelling of numbers.
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};

@@ -1,4 +1,4 @@
-//! YAML 1.2 with its core schema, and the merge keys of YAML 1.1.
+//! Reads YAML 1.2 with its core schema, plus the merge keys of YAML 1.1.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use crate::message::excerpt;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Members, Node, Spelling, Value};
 
-/// The documents that are not empty.
+/// Parses a YAML stream, and returns its non-empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
         events: syntax::yaml_events(text),
@@ -38,7 +38,7 @@ struct Reader<E> {
 }
 
 impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
-    /// The next event in a collection; none at its end.
+    /// Returns the next event in the current collection, or `None` at its end.
     fn next_in_collection(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
@@ -123,7 +123,7 @@ fn merge(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxEr
     Ok(())
 }
 
-/// Counts a copy of `node` at `depth` before it is made.
+/// Charges a copy of `node` against the alias and depth limits, before the copy is made.
 fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
     Budget::default().count_value(line, depth)?;
     *copied += 32 + node.value.scalar_text().map_or(0, str::len);
@@ -144,7 +144,7 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
     Ok(())
 }
 
-/// Whether a tag makes its scalar text. One that JSON cannot express is an error.
+/// Returns `true` if the tag forces its scalar to be a string. A tag that JSON cannot express is an error.
 fn is_string_tag(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
     match (tag.core_suffix(), tag.original().as_str()) {
         (Some("str"), _) | (_, "!" | "!!timestamp") => Ok(true),
@@ -156,7 +156,7 @@ fn is_string_tag(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
     }
 }
 
-/// A scalar without quotes.
+/// Resolves an unquoted scalar to a null, boolean, number or string.
 fn resolve_plain_scalar(text: &str) -> Value {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => Value::Null,

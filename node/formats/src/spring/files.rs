@@ -1,4 +1,4 @@
-//! Keys that hold a whole Spring file, such as `application.yml` from a `ConfigMap`.
+//! Recognises and parses keys that hold a whole Spring file, such as `application.yml` from a `ConfigMap`.
 
 use confman_api::limits;
 use confman_api::spring::SpringTarget;
@@ -13,24 +13,24 @@ use crate::options::Quotes;
 use crate::read;
 use crate::tree::Node;
 
-/// The name of the files that all applications share.
+/// The file stem that all applications share.
 const SHARED_STEM: &str = "application";
 /// Lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
-/// How Spring Boot wrote [`ON_PROFILE`] before 2.4.
+/// The name of [`ON_PROFILE`] before Spring Boot 2.4.
 const OLD_ON_PROFILE: &str = "spring.profiles";
 const ON_PLATFORM: &str = "spring.config.activate.on-cloud-platform";
 
-/// What a key is to an application. Greater takes precedence.
+/// How an application reads a key. A greater value takes precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum KeyKind {
-    /// The file of another profile.
+    /// A Spring file for a profile that is not active.
     InactiveFile,
     File(FileRank),
     Property,
 }
 
-/// Positions of the parts of a file's name. Greater takes precedence.
+/// The precedence of a Spring file: the index of its profile, application name and extension. Greater wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FileRank {
     profile: Option<usize>,
@@ -75,7 +75,7 @@ impl FileRank {
         self.profile.is_some()
     }
 
-    /// The documents that apply to the `active` profiles on Kubernetes, with their numbers.
+    /// Returns the documents that apply to the `active` profiles on Kubernetes, with their numbers.
     pub(super) fn active_documents(
         self,
         value: &ConfigValue,
@@ -133,16 +133,17 @@ pub(super) fn is_file_in(key: &ConfigKey, namespace: &NamespacePath) -> bool {
     rests.any(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 
-/// Properties that a key gives to some application with some profiles.
+/// Properties that a key provides for some combination of application and profiles.
 pub(super) struct CandidateGroup {
-    /// False for those of the key itself, if no application reads it as a file.
+    /// True for a document of a file. False for the key's own properties, which apply if it is not read as a file.
     pub(super) is_document: bool,
     /// The profiles and platforms that the document is for.
     pub(super) conditions: Vec<String>,
     pub(super) properties: Properties,
 }
 
-/// Every part of a key. What cannot be read has none: such a key fails the whole response.
+/// Returns the properties of a key under every possible reading. Unparsable content yields none, because such a key
+/// fails the whole response anyway.
 pub(super) fn candidate_groups(key: &ConfigKey, value: &ConfigValue) -> Vec<CandidateGroup> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = vec![CandidateGroup {

@@ -1,4 +1,4 @@
-//! Values and documents as Spring properties: `a.b` for members and `a[0]` for items.
+//! Flattens values and documents into Spring properties: `a.b` for object members and `a[0]` for list items.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +17,9 @@ pub(super) const ON_PROFILE: &str = "spring.config.activate.on-profile";
 
 pub(super) type Properties = BTreeMap<String, Json>;
 
-/// Why a key has no properties.
 #[derive(Debug)]
 pub(super) enum FlattenError {
-    /// An error in this line.
+    /// The content is malformed at this line.
     Line(usize),
     TooLarge,
 }
@@ -41,24 +40,23 @@ impl Flattener {
         Self { bytes_left: bytes }
     }
 
-    /// The properties of a key.
     pub(super) fn flatten_key(&mut self, key: &ConfigKey, value: &ConfigValue) -> Result<Properties, FlattenError> {
         let tree = match value.value_type() {
             ValueType::String | ValueType::Binary | ValueType::SecretRef => Value::Text(to_flat_text(value)),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
-                // Stored JSON is valid, so only a limit can refuse it.
+                // Stored JSON is valid, so parsing can only fail on a limit.
                 let node = read::json::read(&to_flat_text(value)).map_err(|_| FlattenError::TooLarge)?;
                 node.map_or(Value::Null, |node| node.value)
             }
         };
         let mut properties = Properties::new();
         self.add(key.to_string(), tree, &mut properties)?;
-        // An imported document keeps this, but its namespace decides now. The client would switch the whole source off.
+        // An imported document may still have this condition, but its namespace now selects the profile. Left in, it
+        // would make the client disable the whole source.
         take_items(&mut properties, ON_PROFILE);
         Ok(properties)
     }
 
-    /// The properties of a document of a file.
     pub(super) fn flatten_document(&mut self, document: Node) -> Result<Properties, FlattenError> {
         let Value::Map(members) = document.value else {
             return Err(FlattenError::Line(document.line));
@@ -96,7 +94,7 @@ impl Flattener {
     }
 }
 
-/// A JSON number where that is exact, else the text. A leading zero means octal, as in YAML 1.1.
+/// Returns a JSON number if that is exact, and otherwise the text. A leading zero means octal, as in YAML 1.1.
 fn number_to_json(number: Number) -> Json {
     let octal = number.written.strip_prefix('0');
     if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
@@ -112,7 +110,7 @@ fn number_to_json(number: Number) -> Json {
     }
 }
 
-/// Removes the property `name`, be it one value or a list, and returns its comma-separated items.
+/// Removes the property `name`, whether a single value or a list, and returns its comma-separated items.
 pub(super) fn take_items(properties: &mut Properties, name: &str) -> Vec<String> {
     let wanted = PropertyName::parse(name);
     let mut items = Vec::new();

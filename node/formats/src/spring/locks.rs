@@ -1,4 +1,4 @@
-//! Which properties the final keys of one namespace protect.
+//! Tracks the Spring properties that the `final` keys of one namespace protect from being overridden.
 
 use std::collections::BTreeSet;
 
@@ -9,22 +9,22 @@ use super::files::candidate_groups;
 use super::flatten::Properties;
 use super::name::PropertyName;
 
-/// The Spring properties that final keys take from the namespaces below, under any spelling.
+/// The Spring properties that `final` keys lock for descendant namespaces, under any spelling.
 #[derive(Default, PartialEq, Eq)]
 pub struct FinalLocks {
     keys: BTreeSet<ConfigKey>,
     properties: BTreeSet<String>,
-    /// Objects and lists, which are final with all that is or could be in them.
+    /// Objects and lists, which are locked along with everything that is or could be nested in them.
     trees: BTreeSet<String>,
 }
 
 impl FinalLocks {
-    /// Adds what a final key locks for any application and profile.
+    /// Adds the properties that a final key locks for any application and profile.
     pub fn add_key(&mut self, key: &ConfigKey, value: &ConfigValue) {
         self.add(key, value, &possible_properties(key, value));
     }
 
-    /// True if these lock a property of a descendant's key that `other` does not.
+    /// Returns `true` if `self` locks a property of a descendant's key that `other` does not.
     pub fn locks_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let properties = possible_properties(key, value);
         let mut names = properties.keys().map(|name| PropertyName::parse(name));
@@ -45,7 +45,7 @@ impl FinalLocks {
         }
     }
 
-    /// True without any final key.
+    /// Returns `true` if there are no final keys.
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
@@ -58,7 +58,8 @@ impl FinalLocks {
         self.properties.contains(name.as_str())
     }
 
-    /// Whether `name` in a nearer source would override something final. `a[0]` and `a.0` override `a=x,y`.
+    /// Returns `true` if setting `name` in a nearer source would override something final. `a[0]` and `a.0` override
+    /// `a=x,y`.
     pub(super) fn covers(&self, name: &PropertyName) -> bool {
         let is_item_of = |list: &str| {
             let next = name.as_str()[list.len()..].lines().next();

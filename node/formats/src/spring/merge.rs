@@ -1,5 +1,6 @@
-//! Whether a change of an object or a file reaches a descendant that overrides its key. Confman replaces such a value whole, but
-//! Spring merges it by property, so the descendant's clients get every property that the override does not set.
+//! Determines whether a change of an object or file affects a descendant that overrides its key. Confman replaces such
+//! a value whole, but Spring merges it by property, so the descendant's clients get every property that the override
+//! does not set.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +13,13 @@ use super::name::PropertyName;
 /// The Spring properties that differ between two values of a key.
 pub struct ChangedProperties<'k> {
     key: &'k ConfigKey,
-    /// If the key is read as a property, and if it is read as a file.
+    /// The changed properties if the key is read as a property; `as_file` has those if it is read as a file.
     as_property: BTreeSet<String>,
     as_file: BTreeSet<String>,
 }
 
 impl<'k> ChangedProperties<'k> {
-    /// What changes when `key` goes from `old` to `new`.
+    /// Computes the properties that change when `key` goes from `old` to `new`.
     pub fn between(key: &'k ConfigKey, old: Option<&ConfigValue>, new: Option<&ConfigValue>) -> Self {
         let changed = |is_file: bool| {
             let [old, new] = [old, new].map(|value| {
@@ -42,11 +43,12 @@ impl<'k> ChangedProperties<'k> {
         }
     }
 
-    /// True if the Spring clients of `namespace` get one of them although it overrides the key with `value`.
+    /// Returns `true` if the Spring clients of `namespace` see a changed property, although it overrides the key with
+    /// `value`.
     pub fn affects(&self, namespace: &NamespacePath, value: &ConfigValue) -> bool {
         let is_file = is_file_in(self.key, namespace);
         let changed = if is_file { &self.as_file } else { &self.as_property };
-        // A document for some profile does not override anything for the others.
+        // A profile-specific document overrides nothing for the other profiles.
         let groups = candidate_groups(self.key, value).into_iter();
         let unconditional = groups.filter(|group| group.is_document == is_file && group.conditions.is_empty());
         let overridden: BTreeSet<_> = unconditional
@@ -57,7 +59,7 @@ impl<'k> ChangedProperties<'k> {
     }
 }
 
-/// What one source overrides as a whole: a property, or the list that it is in.
+/// Returns what a source overrides as a whole: the property itself, or the outermost list that contains it.
 fn override_unit(name: &str) -> String {
     PropertyName::parse(name).outermost_list().to_owned()
 }

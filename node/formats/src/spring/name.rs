@@ -1,6 +1,6 @@
 //! Property names as Spring's relaxed binding compares them: `maxSize`, `max-size` and `max_size` are one name.
 
-/// A name in a form that is equal for all its spellings.
+/// A normalized property name, which is equal for all spellings of the name.
 #[derive(Clone, Debug)]
 pub(super) struct PropertyName {
     /// Each element, followed by a line feed.
@@ -41,7 +41,7 @@ impl PropertyName {
         &self.elements
     }
 
-    /// Whether it is, or is inside, an item of a list.
+    /// Returns `true` if the name refers to a list item or to something inside one.
     pub(super) fn is_in_list(&self) -> bool {
         self.list_start.is_some()
     }

@@ -1,4 +1,4 @@
-//! Spring's profile expressions, such as `prod & !(eu | us)`.
+//! Evaluates Spring's profile expressions, such as `prod & !(eu | us)`.
 
 use std::iter::Peekable;
 
@@ -6,7 +6,7 @@ use crate::limits;
 
 const OPERATORS: [char; 5] = ['(', ')', '!', '&', '|'];
 
-/// Whether `expression` holds for the `active` profiles; none if it is malformed.
+/// Returns whether `expression` matches the `active` profiles, or `None` if it is malformed.
 pub(super) fn matches(expression: &str, active: &[String]) -> Option<bool> {
     let tokens = expression.split_inclusive(OPERATORS).flat_map(|piece| {
         let name = piece.strip_suffix(OPERATORS).unwrap_or(piece);
@@ -17,7 +17,7 @@ pub(super) fn matches(expression: &str, active: &[String]) -> Option<bool> {
     tokens.next().is_none().then_some(result)
 }
 
-/// Operands joined by one operator: Spring does not mix `&` and `|` without parentheses.
+/// Evaluates operands joined by one kind of operator: Spring does not mix `&` and `|` without parentheses.
 fn eval_expression<'t>(
     tokens: &mut Peekable<impl Iterator<Item = &'t str>>,
     active: &[String],

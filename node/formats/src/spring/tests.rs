@@ -1,4 +1,4 @@
-//! Property sources from layers.
+//! Tests how property sources are built from the layers of an application.
 
 use serde_json::{Value, json};
 

@@ -1,12 +1,12 @@
-//! An environment file. Its readers disagree about quotes, so there is a [`Dialect`] for each family.
+//! Writes dotenv files. Parsers disagree about quoting, so there is one [`Dialect`] per family of parsers.
 //!
-//! `docs/reference/formats.md` has the rules for names and values, and what each reader makes of them.
+//! `docs/reference/formats.md` has the rules for names and values, and how each parser reads them.
 
 use confman_core::ids::ConfigKey;
 
 use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators, to_flat_text};
 
-/// Variables that bash does not let a file set, or that mean something else afterwards.
+/// Variables that bash does not let a file set, or that have a special meaning to it.
 const RESERVED: [&str; 23] = [
     "_",
     "BASHOPTS",
@@ -39,7 +39,7 @@ const ARITHMETIC: [&str; 5] = ["HISTCMD", "MAILCHECK", "OPTIND", "SECONDS", "SRA
 /// Longest line, with its line feed, that Docker and kustomize read.
 const MAX_DOCKER_LINE_BYTES: usize = 64 * 1024;
 
-/// Who reads the file.
+/// The family of parsers that a dotenv file is written for.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString, strum::VariantNames,
 )]
@@ -54,7 +54,7 @@ pub enum Dialect {
     Node,
 }
 
-/// The file with one variable per entry, in the order given.
+/// Renders one variable per entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> RenderOutput<String> {
     let (mut output, mut omitted) = (String::new(), Vec::new());
     for named in Layout::Dotenv(dialect).assign_names(entries) {
@@ -63,7 +63,7 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect
             Err(error) => omitted.push(error),
         }
     }
-    // At the end, where a reader that stumbles over a comment loses nothing.
+    // Put the comments last, so that a parser that fails on a comment loses no variables.
     output.extend(
         omitted
             .iter()
@@ -72,7 +72,8 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect
     RenderOutput { output, omitted }
 }
 
-/// The variable of a key: `Logging:LogLevel` is `Logging__LogLevel`, `routes[0].id` is `routes_0_id`, `2fa` is `_2fa`.
+/// Returns a key's variable name: `Logging:LogLevel` becomes `Logging__LogLevel`, `routes[0].id` becomes `routes_0_id`,
+/// and `2fa` becomes `_2fa`.
 pub fn name_of(key: &str) -> String {
     let name = normalize_separators(key, '_').replace(|it: char| !it.is_ascii_alphanumeric(), "_");
     if name.starts_with(|first: char| first.is_ascii_digit()) {
@@ -117,7 +118,7 @@ impl Dialect {
     }
 }
 
-/// True if every reader takes `text` as it is without quotes.
+/// Returns `true` if every parser reads `text` verbatim without quotes.
 fn is_safe_unquoted(text: &str) -> bool {
     text.chars().all(|it| {
         if it.is_ascii() {
@@ -128,13 +129,13 @@ fn is_safe_unquoted(text: &str) -> bool {
     })
 }
 
-/// True of what some reader trims, or takes for the end of a line.
+/// Returns `true` for characters that some parser trims or treats as a line ending.
 fn is_trimmed(it: char) -> bool {
     it.is_whitespace() || it.is_control() || it == '\u{feff}'
 }
 
 fn quote_for_sh(text: &str) -> String {
-    // python-dotenv takes a backslash before the closing quote for an escape, and loses the variables that follow.
+    // python-dotenv treats a backslash before the closing quote as an escape, and loses the variables that follow.
     let stem = text.trim_end_matches('\\');
     let backslashes = r"\\".repeat(text.len() - stem.len());
     if is_safe_unquoted(stem) {

@@ -1,7 +1,7 @@
-//! One file per key, named as a `ConfigMap` allows.
+//! Writes one file per key, with names that are valid in a `ConfigMap`.
 //!
-//! `Logging:LogLevel` becomes `Logging__LogLevel`, which .NET reads from files and from the environment, and `routes[0].id`
-//! becomes `routes.0.id`, which Spring binds to the same list item.
+//! `Logging:LogLevel` becomes `Logging__LogLevel`, which .NET reads from files and from the environment, and
+//! `routes[0].id` becomes `routes.0.id`, which Spring binds to the same list item.
 
 use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
@@ -11,7 +11,7 @@ use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators};
 /// Longest key of a `ConfigMap`.
 const MAX_NAME_BYTES: usize = 253;
 
-/// The name and value of each file, in the order given.
+/// Returns the name and value of each file, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> RenderOutput<Vec<(String, &'e ConfigValue)>> {
     let (mut output, mut omitted) = (Vec::new(), Vec::new());
     for named in Layout::Files.assign_names(entries) {

@@ -1,12 +1,13 @@
-//! A Java properties file, as `java.util.Properties.load` reads it from a stream: ISO 8859-1, everything else as `\uXXXX`.
+//! Writes Java properties as `java.util.Properties.load` reads them from a stream: ISO 8859-1, with `\uXXXX` escapes
+//! for the rest.
 //!
-//! Every key has a form there, and every value: text as it is, bytes in base64, everything else as compact JSON.
+//! Every key and value can be represented: text verbatim, binary in base64, and everything else as compact JSON.
 
 use std::fmt::Write as _;
 
 use super::{Entry, to_flat_text};
 
-/// The file with one line an entry, in the order given.
+/// Renders one line per entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     let mut out = String::new();
     for (key, value) in entries {
@@ -28,7 +29,8 @@ fn escape(text: &str, is_key: bool, out: &mut String) {
             '\u{c}' => out.push_str("\\f"),
             // White space before a value is skipped by readers, and white space in a key ends it.
             ' ' if is_key || position == 0 => out.push_str("\\ "),
-            // Needed in a key only; `Properties.store` does it in values too, and some readers look for comments anywhere.
+            // Only keys need this, but `Properties.store` escapes values too, and some parsers look for comments
+            // anywhere.
             '=' | ':' | '#' | '!' => out.extend(['\\', character]),
             ' '..='~' => out.push(character),
             other => {
@@ -49,7 +51,7 @@ mod tests {
 
     use super::*;
 
-    /// `java.util.Properties.load(InputStream)` by its documentation, for files without continued lines.
+    /// Reimplements `java.util.Properties.load(InputStream)` from its documentation, without line continuations.
     fn load(file: &str) -> Vec<(String, String)> {
         assert!(file.is_ascii(), "a stream of properties is ISO 8859-1");
         let lines = file

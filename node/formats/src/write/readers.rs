@@ -1,4 +1,4 @@
-//! The output as the real readers read it. `make readers` runs those that need more than a shell and Node.
+//! Tests the rendered files against real parsers. `make readers` runs the tests that need more than a shell and Node.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -68,7 +68,8 @@ enum Reader {
     Kustomize,
 }
 
-/// A folder for files and packages, and a server on loopback that stands where the Docker engine and the API server would.
+/// A temporary directory for files and packages, and a loopback mock of the Docker engine and the Kubernetes API
+/// server.
 struct Harness {
     dir: TempDir,
     server: SocketAddr,
@@ -92,7 +93,7 @@ impl Harness {
         Self { dir, server, bodies }
     }
 
-    /// What `command` prints; none if it fails.
+    /// Returns the standard output of `command`, or `None` if it fails.
     fn run(&self, command: &mut Command) -> Option<String> {
         let output = command.current_dir(&self.dir).output();
         let output = output
@@ -106,7 +107,7 @@ impl Harness {
         std::fs::write(self.dir.path().join(name), text).expect("the file can be written");
     }
 
-    /// The variables that `reader` finds in `file` and whose names begin with `V_`; none if it refuses the file.
+    /// Returns the variables starting with `V_` that `reader` finds in `file`, or `None` if it rejects the file.
     fn read(&self, reader: Reader, file: &str) -> Option<Variables> {
         self.write("config.env", file);
         let json = |command: &mut Command| serde_json::from_str::<Variables>(&self.run(command)?).ok();
@@ -167,7 +168,7 @@ impl Harness {
         serde_json::from_value(map["data"].clone()).ok()
     }
 
-    /// Asserts that `reader` gets exactly the values that `dialect` renders, of the awkward ones and of random ones.
+    /// Asserts that `reader` reads back exactly the values that `dialect` renders, both tricky and random ones.
     fn assert_exact(&self, reader: Reader, dialect: Dialect) {
         let strategy = "[^\0]{0,12}|[anr'\"\\\\$`{}()!#~*?;&|<>= \n\r\t\u{a0}\u{2028}-]{0,8}|[a'\"`\\\\# \n]{0,6}";
         let mut runner = TestRunner::deterministic();
@@ -185,7 +186,8 @@ impl Harness {
         assert_eq!(found.len(), expected.len(), "{reader:?}");
     }
 
-    /// A cell of the table: how many awkward values `reader` gets right, each in a file with another variable after it.
+    /// Counts the tricky values that `reader` reads correctly, each in a file with a second variable after it. This is
+    /// one cell of the documented table.
     fn count_correct(&self, reader: Reader, dialect: Dialect) -> usize {
         let is_right = |value: &&str| {
             let variables = [("V_1", *value), ("V_2", "next")].map(|(name, value)| (name.to_owned(), value.to_owned()));
@@ -196,7 +198,7 @@ impl Harness {
     }
 }
 
-/// Answers one HTTP request as if a container had been created, and returns its body.
+/// Responds to one HTTP request as if a container had been created, and returns the request's body.
 fn serve_request(mut stream: &TcpStream) -> Option<Vec<u8>> {
     let mut request = BufReader::new(stream);
     let head: Vec<_> = request
@@ -236,7 +238,7 @@ fn entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
     variables.iter().map(entry).collect()
 }
 
-/// The file, and those of `variables` that are in it.
+/// Returns the rendered file, and the `variables` that were not omitted from it.
 fn rendered(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
     let file = dotenv::render(&entries(&variables), dialect);
     for error in &file.omitted {

@@ -1,4 +1,4 @@
-//! The cache of compiled schemas.
+//! Tests the cache of compiled schemas.
 
 use std::sync::{Arc, Barrier};
 

@@ -1,4 +1,4 @@
-//! What a change newly breaks, and how violations read.
+//! Tests which violations a change introduces, and their messages.
 
 use confman_core::ids::RequestId;
 use confman_core::schema::{MAX_VIOLATIONS, TOO_MANY};
@@ -81,7 +81,7 @@ fn all_inherited_schemas_apply() {
     );
 }
 
-/// Each row: the schema of a key, a value that breaks it, place and keyword of the violation, part of the message.
+/// Each row: a key's schema, an invalid value, the violation's pointer and keyword, and part of its message.
 const MESSAGES: &str = r#"
 {"type":"number"} | "hunter2" | /a | type | is not of type number
 {"type":["number","null"]} | "hunter2" | /a | type | is not of type null or number

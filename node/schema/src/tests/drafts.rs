@@ -1,4 +1,4 @@
-//! Schemas as other tools write them: every draft, any local reference, stored schemas, and the cluster version they need.
+//! Tests schemas written by other tools: every draft, local and stored references, and the required cluster version.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{CompiledSchema, SchemaSet, compile, locations, object, rejection, schema_set};
 
-/// Each row: a schema that 0.1.0 refuses, a value of the key `a` that it allows, one that it does not, and the broken keyword.
+/// Each row: a schema that 0.1.0 rejects, a valid value for the key `a`, an invalid one, and the violated keyword.
 const VERSION_TWO_CASES: &str = r##"
 {"$schema":"http://json-schema.org/draft-04/schema#","properties":{"a":{"minimum":1,"exclusiveMinimum":true}}} | 2 | 1 | exclusiveMinimum
 {"$schema":"http://json-schema.org/draft-04/schema#","id":"https://example.com/s","properties":{"a":{"$ref":"s#n"}},"definitions":{"n":{"id":"#n","type":"null"}}} | null | 1 | type

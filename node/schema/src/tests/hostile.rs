@@ -1,4 +1,4 @@
-//! Schemas that are refused, each with its place and reason, and hostile values that stay cheap.
+//! Tests that invalid or hostile schemas are rejected with a location and reason, and that hostile values stay cheap.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ fn key_schema(schema: &Value) -> Value {
     json!({ "properties": { "a": schema } })
 }
 
-/// Each definition applies the next one twice, through what `link` makes of a reference.
+/// Builds a schema in which each definition applies the next one twice. `link` wraps each reference.
 fn exponential_schema(levels: usize, link: fn(Value) -> Value) -> Value {
     let reference = |level: usize| json!({ "$ref": format!("#/$defs/d{level}") });
     let mut definitions: Map<String, Value> = (0..levels)
@@ -24,7 +24,7 @@ fn exponential_schema(levels: usize, link: fn(Value) -> Value) -> Value {
     json!({ "$defs": definitions, "properties": { "a": reference(0) } })
 }
 
-/// Violations of setting the key `a` in an empty namespace.
+/// Returns the violations from setting the key `a` in an empty namespace.
 fn validate_new_key(schema_set: &SchemaSet, value: &Value) -> Vec<Violation> {
     schema_set.validate_change(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
 }
@@ -33,7 +33,7 @@ fn nested(levels: usize) -> Value {
     (0..levels).fold(json!({}), |inner, _| json!({ "not": inner }))
 }
 
-/// Each row: a schema, the place of the refusal (`top` for the whole), part of the reason.
+/// Each row: a schema, the pointer of the error (`top` for the root), and part of the reason.
 const REJECTED_CASES: &str = r##"
 { | top | not valid JSON
 [] | top | must be an object, true or false
@@ -154,7 +154,7 @@ fn exponential_compilation_is_rejected() {
         schema
     };
     let alternatives = with("anyOf", json!(vec![json!({ "$ref": "#/$defs/d0" }); 3]));
-    // Each sequence of resources is compiled on its own, and there are a billion.
+    // Each sequence of resources is compiled separately, and there are a billion of them.
     let resource = |level: usize, side: &str| {
         let next = |side: &str| json!({ "$ref": format!("{side}{}", level + 1) });
         let mut resource =
@@ -183,7 +183,7 @@ fn exponential_validation_is_aborted() {
     };
     let deep = (0..28).fold(json!("leaf"), |inner, _| json!([inner]));
     for (schema, value) in [
-        // These two never look at the value.
+        // These two never access the value.
         (ending_in(json!(true), "allOf"), json!(1)),
         (ending_in(json!(false), "anyOf"), json!(1)),
         (exponential_schema(28, |reference| json!({ "items": reference })), deep),

@@ -1,4 +1,4 @@
-//! What the `x-confman-*` keywords do to a change, and what violations of secrets show.
+//! Tests how the `x-confman-*` keywords affect changes, and that violations do not leak secrets.
 
 use std::collections::BTreeMap;
 

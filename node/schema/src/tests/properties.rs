@@ -1,4 +1,4 @@
-//! For any change: what is judged new is exactly what is violated after it and was not before.
+//! Property tests: a change is rejected for exactly the violations that exist after it and did not exist before.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::super::findings::{self, Findings};
 use super::{NamespaceObject, SchemaSet, compile, key, object, schema_set};
 
-/// Schemas without rules of transitions (immutable, deprecated), which look at the change and not at the state.
+/// Schemas without the immutable and deprecated rules, which depend on the change rather than the state.
 fn schemas() -> Vec<Value> {
     vec![
         json!({ "required": ["a", "b"], "additionalProperties": { "type": "number" } }),

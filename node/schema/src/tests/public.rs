@@ -1,5 +1,6 @@
-//! Measures the engine on public schemas. `CONFMAN_PUBLIC_SCHEMAS` names a directory with checkouts of
-//! `json-schema-org/JSON-Schema-Test-Suite` as `suite`, `SchemaStore/schemastore` as `store`, and Helm charts below `helm`.
+//! Runs the engine on public schemas. `CONFMAN_PUBLIC_SCHEMAS` names a directory with checkouts of
+//! `json-schema-org/JSON-Schema-Test-Suite` as `suite`, `SchemaStore/schemastore` as `store`, and Helm charts under
+//! `helm`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ fn public_path(path: &str) -> PathBuf {
     Path::new(&std::env::var_os("CONFMAN_PUBLIC_SCHEMAS").expect("CONFMAN_PUBLIC_SCHEMAS is set")).join(path)
 }
 
-/// The entries of a directory; none if it is missing.
+/// Lists a directory in sorted order. A missing directory is empty.
 fn entries(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten();
     let mut paths: Vec<_> = entries.map(|entry| entry.expect("an entry").path()).collect();
@@ -31,7 +32,7 @@ fn read_text(path: &Path) -> String {
     fs::read_to_string(path).expect("a text file")
 }
 
-/// As `PUT /schemas` does it.
+/// Canonicalizes and compiles `text`, as `PUT /schemas` does.
 fn compile_canonical(text: &str) -> Result<CompiledSchema, SchemaError> {
     let canonical = confman_core::schema_text::canonical_text(text);
     CompiledSchema::compile(canonical.as_deref().unwrap_or(text))
@@ -44,7 +45,7 @@ fn allows(schema: &CompiledSchema, value: &Value) -> Option<bool> {
 }
 
 #[test]
-#[ignore = "needs public input"]
+#[ignore = "needs CONFMAN_PUBLIC_SCHEMAS"]
 fn official_suite_passes_except_remote_refs_and_formats() {
     for (draft, uri) in [
         ("draft4", "http://json-schema.org/draft-04/schema#"),
@@ -56,7 +57,7 @@ fn official_suite_passes_except_remote_refs_and_formats() {
         let (mut passed, mut remote, mut formats, mut failed) = (0, 0, 0, Vec::new());
         for file in json_files(&public_path("suite/tests").join(draft)) {
             for mut group in serde_json::from_str::<Vec<Value>>(&read_text(&file)).expect("groups of tests") {
-                // The suite gives the draft by the directory.
+                // In the suite, the directory determines the draft.
                 if let Some(members) = group["schema"].as_object_mut() {
                     members.entry("$schema").or_insert(uri.into());
                 }
@@ -82,7 +83,7 @@ fn is_remote(error: &SchemaError) -> bool {
 }
 
 #[test]
-#[ignore = "needs public input"]
+#[ignore = "needs CONFMAN_PUBLIC_SCHEMAS"]
 fn most_schema_store_schemas_compile() {
     let (mut all, mut bound, mut samples, mut agreed) = (0, 0, 0, 0);
     for file in json_files(&public_path("store/src/schemas/json")) {
@@ -112,7 +113,7 @@ fn most_schema_store_schemas_compile() {
 }
 
 #[test]
-#[ignore = "needs public input"]
+#[ignore = "needs CONFMAN_PUBLIC_SCHEMAS"]
 fn all_helm_schemas_compile() {
     let (mut pending, mut bound) = (vec![public_path("helm")], 0);
     while let Some(path) = pending.pop() {

@@ -1,6 +1,6 @@
-//! Release 0.1.0 and this engine agree on generated schemas: which ones 0.1.0 accepts, and what they say of values.
+//! Checks that this engine agrees with release 0.1.0 on generated schemas: which ones compile, and their violations.
 //!
-//! `released.txt` was written by the engine of 0.1.0, one line for each seed. It and the generator must not change.
+//! `released.txt` was written by the 0.1.0 engine, one line per seed. Neither it nor the generator may change.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::{CompiledSchema, SchemaSet, key, object, schema_value};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
-/// Numbers that depend on the seed alone, whatever the version of any library.
+/// A schema generator with its own PRNG, so that the output depends on the seed alone and not on a library version.
 pub(crate) struct Generator(pub(crate) u64);
 
 impl Generator {
@@ -106,7 +106,8 @@ impl Generator {
     }
 }
 
-/// Everything that the schema of `seed` says of some namespaces and changes; none if it needs cluster version 2 or is refused.
+/// Returns the rules and violations that the schema for `seed` yields on generated values and changes, or `None` if it
+/// is rejected or needs cluster version 2.
 pub(crate) fn validation_results(seed: u64) -> Option<String> {
     let mut generator = Generator(seed);
     let schema = CompiledSchema::compile(&generator.schema().to_string()).ok();

@@ -1,4 +1,4 @@
-//! The `x-confman-*` keywords: their shapes, their places and the rules they give.
+//! Tests the allowed values and locations of the `x-confman-*` keywords, and the rules that they define.
 
 use confman_core::schema::KeyRules;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! What clients ask for, as commands of the core.
+//! Builds the commands that simulated clients send.
 
 use std::collections::BTreeSet;
 
@@ -21,9 +21,9 @@ use rand::rngs::SmallRng;
 
 use crate::model::KeyPath;
 
-/// Who asks for publications.
+/// The user who submits publish requests.
 const AUTHOR: &str = "ada";
-/// Who reviews them; the author tries too.
+/// The users who send approvals. Includes the author, whose own approval must be rejected.
 pub(super) const REVIEWERS: [&str; 4] = [AUTHOR, "bob", "carol", "dan"];
 const ROOT: &str = "root";
 const DIRECT: &str = "/direct";
@@ -39,7 +39,8 @@ const TWO_APPROVERS: Workflow = Workflow {
     ..Workflow::REVIEWED
 };
 
-/// What makes a cluster and its two namespaces: one that is written directly, one where two people approve.
+/// Returns the commands that initialise the cluster and create two namespaces: one for direct writes, and one that
+/// needs two approvals.
 pub(crate) fn setup_commands() -> Vec<Command> {
     let initialise = Command::InitialiseCluster(InitialiseCluster {
         cluster_id: ClusterId::parse("11111111-1111-4111-8111-111111111111").expect("a cluster id"),
@@ -94,17 +95,16 @@ fn text_value(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("the values of the simulation are small")
 }
 
-/// A key that is written directly.
+/// Picks a key in the namespace for direct writes.
 pub(super) fn random_direct_key(random: &mut SmallRng) -> KeyPath {
     random_key(DIRECT, random)
 }
 
-/// A key that is written by publish requests.
+/// Picks a key in the namespace that needs approvals.
 pub(super) fn random_reviewed_key(random: &mut SmallRng) -> KeyPath {
     random_key(REVIEWED, random)
 }
 
-/// A direct write.
 pub(super) fn put((namespace, key): KeyPath, value: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: actor(AUTHOR),
@@ -116,7 +116,6 @@ pub(super) fn put((namespace, key): KeyPath, value: &str) -> Command {
     })
 }
 
-/// A direct deletion.
 pub(super) fn delete((namespace, key): KeyPath) -> Command {
     Command::DeleteEntry(DeleteEntry {
         actor: actor(AUTHOR),
@@ -127,7 +126,6 @@ pub(super) fn delete((namespace, key): KeyPath) -> Command {
     })
 }
 
-/// A request for a publication.
 pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
     Command::OpenRequest(OpenRequest {
         actor: actor(AUTHOR),
@@ -151,7 +149,7 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
     })
 }
 
-/// An approval by `reviewer`, who saw `digest`.
+/// Builds an approval by `reviewer` for the content with `digest`.
 pub(super) fn approve(reviewer: &str, request: &PublishRequest, digest: Digest) -> Command {
     Command::ApproveRequest(ReviewRequest {
         request_id: request.id.clone(),
@@ -164,7 +162,8 @@ pub(super) fn approve(reviewer: &str, request: &PublishRequest, digest: Digest) 
     })
 }
 
-/// What tells a repeat of this call; reviews carry none, since they may be repeated anyway.
+/// Returns the idempotency key of a client's write number `sequence`. Approvals and initialisation get none, because
+/// repeating them is harmless.
 pub(super) fn idempotency_for(command: &Command, client: u64, sequence: u64) -> Option<Idempotency> {
     if matches!(command, Command::ApproveRequest(_) | Command::InitialiseCluster(_)) {
         return None;

@@ -1,4 +1,4 @@
-//! Membership changes: the node's decisions, carried out in the simulation.
+//! Executes the membership plans of `confman-replication` in the simulation, as the node does in production.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::runtime::{now, sleep, timeout};
 
 type View = plan::ObservedMembership<LogId>;
 
-/// Looks after the membership while `process` leads.
+/// Reconciles the membership periodically while `process` is the leader.
 pub(crate) async fn reconcile_loop(cluster: Cluster, process: Process) {
     loop {
         sleep(RECONCILE_INTERVAL).await;
@@ -62,7 +62,7 @@ async fn reconcile(cluster: &Cluster, process: &Process, view: &View) {
     }
 }
 
-/// Lets `id` at `address` join as a learner, if `process` leads and nobody else joins.
+/// Adds `id` at `address` as a learner, if `process` is the leader and no other node is joining.
 pub(crate) async fn add(process: &Process, id: NodeId, address: &str) -> bool {
     let Some(view) =
         observe(process).filter(|view| view.check_join(id, address, true, usize::MAX) == JoinDecision::Add)
@@ -78,7 +78,7 @@ pub(crate) async fn add(process: &Process, id: NodeId, address: &str) -> bool {
     .await
 }
 
-/// Ends the membership of `id`, if `process` leads and the others have a majority that answers.
+/// Removes `id`, if `process` is the leader and a majority of the remaining voters responds.
 pub(crate) async fn remove(process: &Process, id: NodeId) -> bool {
     let Some(view) = observe(process).filter(|view| view.configs.len() == 1) else {
         return false;
@@ -90,12 +90,12 @@ pub(crate) async fn remove(process: &Process, id: NodeId) -> bool {
     }
 }
 
-/// The membership as the leader sees it; none if this process does not lead.
+/// Returns the leader's view of the membership, or `None` if `process` is not the leader.
 fn observe(process: &Process) -> Option<View> {
     plan::observe(&process.metrics(), |member| member.address.clone())
 }
 
-/// Changes the voters if a majority of the new ones answers a heartbeat.
+/// Changes the voters if a majority of the new set responds to a heartbeat.
 async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>) -> bool {
     let (started, wait) = (now(), process.raft.wait(Some(QUORUM_TIMEOUT)));
     let quorum = |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, now() - started);
@@ -104,7 +104,7 @@ async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>)
     has_responded && submit(process, view, ChangeMembers::ReplaceAllVoters(voters)).await
 }
 
-/// Changes the membership, if it still is the one that was looked at.
+/// Submits `change`, on condition that the membership is still the one in `view`.
 async fn submit(process: &Process, view: &View, change: ChangeMembers<NodeId, Member>) -> bool {
     let change = process
         .raft

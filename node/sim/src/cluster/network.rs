@@ -1,4 +1,4 @@
-//! Messages between members: they take time, get lost, overtake each other, and come twice.
+//! The simulated network, which delays, drops, reorders and duplicates messages between members.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -22,16 +22,15 @@ pub use crate::compat::cluster_network::*;
 use crate::model::{Member, NodeId, Snapshot, StoredState, TypeConfig, Vote};
 use crate::runtime::{self, GLOBAL_OWNER, sleep, spawn_for, timeout};
 
-/// How long a snapshot may take.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A call came to nothing.
+/// Why an RPC got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeliveryError {
-    /// Nobody is there.
+    /// The target is not running.
     #[error("nobody is there")]
     NobodyThere,
-    /// There was no answer in time.
+    /// The RPC timed out.
     #[error("no answer in time")]
     NoAnswer,
 }
@@ -45,41 +44,38 @@ impl From<DeliveryError> for RPCError<TypeConfig> {
     }
 }
 
-/// A way for messages.
+/// The sender and receiver of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct Route {
-    /// From this member.
     pub from: NodeId,
-    /// To this one.
     pub to: NodeId,
-    /// Whether a message may come twice.
+    /// Whether the network may deliver the message twice.
     pub may_repeat: bool,
 }
 
-/// The state of the network.
+/// The faults currently applied to the network.
 #[derive(Clone, Debug, Default)]
 pub struct Links {
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// Messages take up to so many milliseconds more.
+    /// Maximum extra latency, in milliseconds.
     pub delay: u64,
-    /// Of a hundred messages so many are lost.
+    /// Percentage of messages that are dropped.
     pub loss: u32,
-    /// Of a hundred messages so many come twice.
+    /// Percentage of messages that are duplicated.
     pub repeats: u32,
 }
 
 impl Links {
-    /// Lets nothing through from `from` to `to`.
+    /// Drops all messages from `from` to `to`.
     pub fn cut(&mut self, from: NodeId, to: NodeId) {
         self.cut.insert((from, to));
     }
 
-    /// True if nothing comes through.
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.cut.contains(&(from, to))
     }
 
-    /// How long a message takes; none if it is lost.
+    /// Samples the latency of one message. Returns `None` if it is dropped.
     pub fn sample_latency(&self, from: NodeId, to: NodeId, random: &mut SmallRng) -> Option<Duration> {
         if self.is_cut(from, to) || random.random_range(0..100) < self.loss {
             return None;
@@ -90,7 +86,7 @@ impl Links {
 }
 
 impl Cluster {
-    /// Lets the member at the end of `route` do `handle`, and waits for what comes of it.
+    /// Sends an RPC: runs `handle` on the target of `route` and waits up to `limit` for the result.
     pub async fn call<R, F, W>(&self, route: Route, limit: Duration, handle: F) -> Result<R, DeliveryError>
     where
         R: Send + 'static,
@@ -110,7 +106,7 @@ impl Cluster {
         }
     }
 
-    /// Sends one message; what is under way does not care what becomes of its sender.
+    /// Sends one message. Once in flight, it is delivered even if its sender crashes.
     fn send<R, F, W>(self, route: Route, handle: F, reply: oneshot::Sender<R>)
     where
         R: Send + 'static,
@@ -124,7 +120,7 @@ impl Cluster {
             };
             sleep(request_latency).await;
             let Some(process) = self.process(route.to) else {
-                // Refused: the sender hears that nobody is there.
+                // Connection refused: dropping the channel tells the sender that the target is not running.
                 return;
             };
             let owner = process.owner;
@@ -136,7 +132,7 @@ impl Cluster {
                         return hold_open(reply).await;
                     };
                     sleep(response_latency).await;
-                    // Nobody may wait for it any more.
+                    // The sender may have stopped waiting.
                     drop(reply.send(response));
                 }));
             }));
@@ -144,16 +140,15 @@ impl Cluster {
     }
 }
 
-/// Keeps the way of an answer open for as long as anybody waits, so that its silence is no answer.
+/// Keeps the reply channel open while the sender waits, so that a dropped message causes a timeout.
 async fn hold_open<R>(mut response: oneshot::Sender<R>) {
     response.cancellation().await;
 }
 
-/// Makes the ways of one member to the others.
+/// Creates one member's connections to its peers.
 pub struct Network {
-    /// The cluster.
     pub cluster: Cluster,
-    /// The member.
+    /// The sending member.
     pub from: NodeId,
 }
 
@@ -173,7 +168,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// The way from one member to another.
+/// A simulated connection from one member to another.
 pub struct Peer {
     cluster: Cluster,
     route: Route,

@@ -1,4 +1,4 @@
-//! Faults of members: their processes, their volumes, their clocks, and who is one.
+//! Injects faults into members' processes, volumes and clocks, and changes the membership.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,19 +13,16 @@ use crate::cluster::{Cluster, Process};
 use crate::model::{Event, NodeId};
 use crate::runtime::{sleep, spawn_for, timeout};
 
-/// A cluster never has more voters in a run.
 const MAX_VOTERS: usize = 7;
-/// Nor fewer.
 const MIN_VOTERS: usize = 3;
-/// How often a look is taken whether somebody stands for election.
+/// How often to check whether a member has become a candidate.
 const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(3);
-/// Looks before nobody does.
+/// How many times to check before giving up on seeing a candidate.
 const MAX_ELECTION_POLLS: u32 = 1_000;
-/// How long a change of the membership may take.
 const MEMBERSHIP_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl FaultInjector {
-    /// One fault of a member after the other, with some rest between them.
+    /// Injects random member faults, one at a time, until the task is killed.
     pub async fn inject_member_faults(mut self) {
         loop {
             let delay = self.random.random_range(100..1_200);
@@ -57,13 +54,13 @@ impl FaultInjector {
     async fn crash(&mut self, target: NodeId) {
         self.record_fault("fault: crash", &format!("{target:x}"));
         self.cluster.crash(target);
-        // Sometimes it is back before anybody misses it.
+        // Sometimes the member restarts before the others notice.
         let max_downtime_ms = if self.random.random_bool(0.5) { 50 } else { 4_000 };
         sleep(self.random_delay(max_downtime_ms)).await;
         self.start(target).await;
     }
 
-    /// The leader goes, and then another one just when somebody stands for election.
+    /// Crashes the leader, then crashes another member during the resulting election.
     async fn crash_in_election(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
         self.cluster.crash(leader);
@@ -89,8 +86,8 @@ impl FaultInjector {
         }
     }
 
-    /// Whoever still connects the leader with the others is gone for a moment, and may forget what it has promised to the
-    /// leader: then the others elect another one while the first still believes that it leads.
+    /// Restarts the only member that connects the leader to the rest. If it forgot its promise to the leader, the
+    /// others could elect a new one while the old one still acts as leader.
     async fn restart_bridge(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
         let others = self.shuffled_members().into_iter().filter(|id| *id != leader);
@@ -107,7 +104,7 @@ impl FaultInjector {
         self.cluster.with_links(|links| *links = Links::default());
     }
 
-    /// Every member goes at once; they come back one by one.
+    /// Crashes all members at once and restarts them one by one.
     async fn power_cut(&mut self) {
         let ids = self.shuffled_members();
         self.record_fault("fault: power cut", &format_ids(ids.iter().copied()));
@@ -201,7 +198,7 @@ impl FaultInjector {
             leader.owner,
             async move { membership::add(&leader, id, &address).await },
         );
-        // Whatever comes of it, the leader goes on from there.
+        // Whatever the result, the leader's reconcile loop continues from there.
         let _ = timeout(MEMBERSHIP_CHANGE_TIMEOUT, change).await;
     }
 
@@ -219,7 +216,7 @@ impl FaultInjector {
         }
     }
 
-    /// True if no volume is lost, or about to be, that is not replaced.
+    /// Returns true if another volume may be lost: the membership is stable and any earlier loss has been replaced.
     fn can_lose_volume(&mut self) -> bool {
         let Some(leader) = self.leader_process() else {
             return false;
@@ -266,7 +263,8 @@ impl FaultInjector {
         process.volume.damage();
     }
 
-    /// Whoever stopped by itself: with damage it comes back as somebody new, and otherwise it should not have.
+    /// Restarts members whose Raft has stopped. A damaged volume is replaced; any other stop is recorded as a
+    /// violation.
     async fn restart_stopped(&mut self) {
         restart_stopped(&self.cluster).await;
     }
@@ -293,7 +291,7 @@ async fn restart_stopped(cluster: &Cluster) {
     }
 }
 
-/// Ends every fault.
+/// Clears all faults and restarts every member that is down.
 pub async fn clear_faults(cluster: &Cluster) {
     cluster.with_links(|links| *links = Links::default());
     for id in cluster.paused() {

@@ -1,4 +1,4 @@
-//! Faults of the network.
+//! Injects network faults: partitions, one-way cuts, delay, loss and duplication.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::model::NodeId;
 use crate::runtime::sleep;
 
 impl FaultInjector {
-    /// One fault of the network after the other, with some rest between them.
+    /// Injects random network faults, one at a time, until the task is killed.
     pub async fn inject_network_faults(mut self) {
         loop {
             let delay = self.random.random_range(200..2_000);
@@ -62,7 +62,7 @@ impl FaultInjector {
         }
     }
 
-    /// Cuts the leader and a few off, or any two groups.
+    /// Splits the members into two random groups.
     fn partition(&mut self, ids: &[NodeId]) {
         if ids.len() < 2 {
             return;

@@ -1,4 +1,4 @@
-//! I1: whatever a client was told is in the log for good, with the verdict that it was told.
+//! Invariant: every acknowledged write stays in the log, and replays to the verdict that the client received.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use openraft::EntryPayload;
 use super::{FinalState, Invariant};
 use crate::model::{EntryResult, Event, StoredState, Verdict, log_position};
 
-/// What was acknowledged, by log index.
+/// The acknowledged writes, by log index.
 #[derive(Default)]
 pub(super) struct AcknowledgedWritesSurvive {
     acknowledged: BTreeMap<u64, (Arc<Proposal>, EntryResult)>,

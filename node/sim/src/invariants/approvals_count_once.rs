@@ -1,4 +1,4 @@
-//! I8: nobody's approval of a request is recorded or counted twice.
+//! Invariant: no user's approval of a request is recorded or counted twice.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,6 @@ use confman_core::audit::AuditAction;
 use super::{FinalState, Invariant};
 use crate::model::StoredState;
 
-/// Looks at the end only.
 #[derive(Default)]
 pub(super) struct ApprovalsCountOnce;
 

@@ -1,4 +1,4 @@
-//! I9: every accepted change has its audit event, and the events are one chain without gaps.
+//! Invariant: every accepted change has an audit event, and the events form one chain without gaps.
 
 use confman_core::audit::Chain;
 use confman_core::state::{Change, StateView as _};
@@ -7,7 +7,6 @@ use openraft::EntryPayload;
 use super::{FinalState, Invariant};
 use crate::model::{Event, StoredState};
 
-/// Looks at the end, and that an audited command that changes something says so.
 #[derive(Default)]
 pub(super) struct AuditChainIsWhole;
 
@@ -40,7 +39,7 @@ impl Invariant for AuditChainIsWhole {
     }
 }
 
-/// True if `change` is more than what is remembered of calls.
+/// Returns true unless `change` only touches idempotency records or the audit log.
 fn needs_audit(change: &Change) -> bool {
     let is_idempotency = matches!(change, Change::PutIdempotency(_) | Change::DeleteIdempotency { .. });
     !is_idempotency && !matches!(change, Change::AppendAudit(_))

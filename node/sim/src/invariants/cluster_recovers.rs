@@ -1,9 +1,8 @@
-//! When nothing disturbs it any more, the cluster elects, writes, and brings every member to the same state, in time.
+//! Invariant: once faults stop, the cluster elects a leader, accepts writes and converges within the time limit.
 
 use super::Invariant;
 use crate::model::Event;
 
-/// Complains where it does not.
 #[derive(Default)]
 pub(super) struct ClusterRecovers;
 

@@ -1,11 +1,11 @@
-//! I3: at one index of the log is one entry for ever, and terms never fall along it.
+//! Invariant: all members apply the same entry at each log index, and terms never decrease along the log.
 
 use std::collections::BTreeMap;
 
 use super::Invariant;
 use crate::model::{Entry, Event, log_position};
 
-/// The entries that were applied.
+/// The first entry applied at each index.
 #[derive(Default)]
 pub(super) struct CommittedLogNeverForks {
     log: BTreeMap<u64, Entry>,

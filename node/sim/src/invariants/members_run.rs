@@ -1,9 +1,8 @@
-//! A member whose volume is sound never stops by itself, and always starts again.
+//! Invariant: a member with an undamaged volume never stops by itself, and can always restart.
 
 use super::Invariant;
 use crate::model::Event;
 
-/// Complains about each that did.
 #[derive(Default)]
 pub(super) struct MembersRun;
 

@@ -1,12 +1,14 @@
-//! I3: one vote makes one leader, the one that it names. openraft's terms are no terms of Raft's paper: two members may lead
-//! in one term, one after the other, and the pair of term and member is what orders leaderships.
+//! Invariant: each vote makes one leader, the member that it names.
+//!
+//! Unlike in the Raft paper, openraft lets two members lead in the same term, one after the other. Leaderships are
+//! ordered by the pair of term and member ID.
 
 use std::collections::BTreeMap;
 
 use super::Invariant;
 use crate::model::{Event, LogId, NodeId};
 
-/// What the leader of each leadership knew to be committed when it began to lead.
+/// For each leadership, the last committed log ID that its leader knew when it took over.
 #[derive(Default)]
 pub(super) struct OneLeaderALeadership {
     leaders: BTreeMap<(u64, NodeId), Option<LogId>>,

@@ -1,5 +1,5 @@
-//! I6: what was published was approved before by enough different people who had no hand in it, each of exactly that
-//! content. Told from the audit events, and from the log for what a reviewer saw.
+//! Invariant: every publication had enough approvals of exactly that content, from distinct users who did not author
+//! it. Checked from the audit events, and from the log for the digest that each reviewer saw.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,9 @@ use openraft::EntryPayload;
 use super::{FinalState, Invariant};
 use crate::model::Entry;
 
-/// What the reviewed namespace of a simulation asks for.
+/// The number of approvals that the simulation's reviewed namespace requires.
 const REQUIRED_APPROVALS: usize = 2;
 
-/// Looks at the end only.
 #[derive(Default)]
 pub(super) struct PublishedWasApproved;
 
@@ -33,7 +32,7 @@ impl Invariant for PublishedWasApproved {
     }
 }
 
-/// The digest that the reviewer of each entry saw, by log index.
+/// Returns the digest in each approval, by log index.
 fn reviewed_digests(log: &[Entry]) -> BTreeMap<u64, Digest> {
     let reviewed = |entry: &Entry| {
         let EntryPayload::Normal(proposed) = &entry.payload else {

@@ -1,5 +1,5 @@
-//! I2: a linearizable read sees all that was acknowledged or read before it began; and every read, a stale one too, sees
-//! what the log comes to at its index.
+//! Invariant: a linearizable read sees everything acknowledged or read before it began. Every read, even a stale one,
+//! matches the log replayed up to the read's index.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use confman_core::proposal::Command;
 use super::{FinalState, Invariant};
 use crate::model::{Consistency, Event, KeyPath, ReadResult, StoredState};
 
-/// What a read must see.
+/// The minimum log index and key version that a read must observe.
 #[derive(Clone, Copy, Default)]
 struct LowerBound {
     index: u64,
     version: u64,
 }
 
-/// What is known to be there, and what was read.
+/// Tracks the highest index and versions that clients have observed, and the reads to check at the end.
 #[derive(Default)]
 pub(super) struct ReadsAreFresh {
     index: u64,

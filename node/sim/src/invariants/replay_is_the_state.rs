@@ -1,9 +1,8 @@
-//! I12: replaying the log gives the state of every member.
+//! Invariant: replaying the log reproduces the state of every member.
 
 use super::{FinalState, Invariant};
 use crate::model::StoredState;
 
-/// Looks at the end only.
 #[derive(Default)]
 pub(super) struct ReplayIsTheState;
 

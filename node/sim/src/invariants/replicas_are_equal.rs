@@ -1,11 +1,12 @@
-//! I4: whoever has applied the same index has seen the same entries, verdicts and changes, and has the same state.
+//! Invariant: members at the same applied index have applied the same entries, verdicts and changes, and have equal
+//! state.
 
 use std::collections::BTreeMap;
 
 use super::{FinalState, Invariant};
 use crate::model::Event;
 
-/// The history at each index.
+/// The history hash at each log index.
 #[derive(Default)]
 pub(super) struct ReplicasAreEqual {
     histories: BTreeMap<u64, u64>,

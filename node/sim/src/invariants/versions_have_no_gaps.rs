@@ -1,4 +1,4 @@
-//! I5: the versions of a key are numbered without gaps, and no number is used for two.
+//! Invariant: a key's versions are numbered without gaps, and no number is reused for different content.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use confman_core::state::Change;
 use super::{FinalState, Invariant};
 use crate::model::{Event, KeyPath};
 
-/// The versions of each key.
+/// Every version written so far, by key and number.
 #[derive(Default)]
 pub(super) struct VersionsHaveNoGaps {
     versions: BTreeMap<(KeyPath, u64), Version>,

@@ -1,11 +1,11 @@
-//! I3: a member never follows a vote below one that it has promised to follow, not even after a crash.
+//! Invariant: a member never goes back to a vote lower than one that it has saved, even after a crash.
 
 use std::collections::BTreeMap;
 
 use super::Invariant;
 use crate::model::{Event, NodeId, Vote};
 
-/// The highest promise of each member.
+/// The highest vote that each member has saved.
 #[derive(Default)]
 pub(super) struct VotesAreKept {
     promised: BTreeMap<NodeId, Vote>,

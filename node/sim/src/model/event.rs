@@ -6,79 +6,55 @@ use confman_core::proposal::Proposal;
 
 use super::{AppliedEntry, Consistency, EntryResult, KeyPath, LogId, NodeId, ReadResult, Vote};
 
-/// One thing that happened.
+/// An event in a run.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// A fault, or its end.
+    /// A fault was injected; the text describes it.
     Fault(String),
-    /// A member leads.
+    /// A member became leader.
     Leads {
-        /// Which.
         member: NodeId,
-        /// By which vote.
         vote: Vote,
-        /// The last entry that it knows to be committed.
+        /// The last entry that the leader knows to be committed.
         committed: Option<LogId>,
     },
-    /// A member has kept a vote, and so promised to follow it.
-    Promised {
-        /// Which.
-        member: NodeId,
-        /// The vote.
-        vote: Vote,
-    },
-    /// A member has applied an entry.
-    Applied {
-        /// Which.
-        member: NodeId,
-        /// The entry and what came of it.
-        applied: Box<AppliedEntry>,
-    },
-    /// A member has installed a snapshot.
+    /// A member saved a vote, which it must honour from now on.
+    Promised { member: NodeId, vote: Vote },
+    /// A member applied an entry.
+    Applied { member: NodeId, applied: Box<AppliedEntry> },
+    /// A member installed a snapshot.
     Installed {
-        /// Which.
         member: NodeId,
-        /// What it covers.
+        /// The snapshot's last log index.
         index: u64,
     },
-    /// A client was told what came of its write.
+    /// A client received the result of its write.
     Acknowledged {
-        /// What it asked for.
         proposal: Arc<Proposal>,
-        /// What it was told.
         answer: Box<EntryResult>,
     },
-    /// A client begins a read.
+    /// A client started a read.
     ReadBegan {
-        /// Number of the read.
+        /// A random ID that pairs this event with its `ReadEnded`.
         number: u64,
-        /// Of which key.
         place: KeyPath,
     },
-    /// A client has read.
+    /// A client's read completed.
     ReadEnded {
-        /// Number of the read.
+        /// The ID from the matching `ReadBegan`.
         number: u64,
-        /// Of which key.
         place: KeyPath,
-        /// How fresh it was to be.
         freshness: Consistency,
-        /// What it saw.
         read: ReadResult,
     },
-    /// A member has stopped by itself.
-    Stopped {
-        /// Which.
-        member: NodeId,
-        /// Why.
-        reason: String,
-    },
-    /// The cluster did not do in time what it must do when nothing disturbs it.
+    /// A member failed or panicked on its own, or could not start.
+    Stopped { member: NodeId, reason: String },
+    /// The cluster did not start or recover in time without faults, or the simulation stalled.
     Stuck(String),
 }
 
 impl Event {
-    /// The event as the trace has it.
+    /// Formats the event as a line of the trace.
     pub(crate) fn trace_line(&self) -> String {
         match self {
             Self::Applied { member, applied } => {

@@ -1,4 +1,4 @@
-//! What a read asks for and what it returns.
+//! The consistency level and result of a simulated read.
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -6,31 +6,31 @@ use confman_core::state::StateView as _;
 
 use super::StoredState;
 
-/// A key and its namespace.
+/// A config key with its namespace.
 pub type KeyPath = (NamespacePath, ConfigKey);
 
-/// How fresh a read must be.
+/// The consistency level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
-    /// As the member is.
+    /// Served from the member's local state, which may lag.
     Stale,
-    /// All that was acknowledged before.
+    /// Sees every write acknowledged before the read began.
     Linearizable,
 }
 
-/// What a read saw.
+/// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadResult {
-    /// Everything up to this log index.
+    /// The applied log index of the state that was read.
     pub index: u64,
-    /// The last version of the key, 0 before the first.
+    /// The key's latest version, or 0 if it has none.
     pub version: u64,
     /// Digest of the live value.
     pub digest: Option<Digest>,
 }
 
 impl ReadResult {
-    /// What `state` says about `place`.
+    /// Reads the key `key_path` from `state`.
     pub fn from_state(state: &StoredState, key_path: &KeyPath) -> Self {
         let Ok(entry) = state.memory.entry(&key_path.0, &key_path.1);
         let live = entry.as_ref().and_then(|entry| entry.live);

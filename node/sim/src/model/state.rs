@@ -1,4 +1,4 @@
-//! The replicated state: the real rules over the core's in-memory state.
+//! The replicated state: the real `confman-core` rules applied to its in-memory state.
 
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hasher as _};
@@ -11,34 +11,32 @@ use openraft::EntryPayload;
 
 use super::{Entry, LogId, StoredMembership, Verdict, log_position};
 
-/// One entry as a member applied it.
+/// A log entry and the result of applying it on one member.
 #[derive(Clone, Debug)]
 pub struct AppliedEntry {
-    /// The entry.
     pub entry: Entry,
-    /// What the rules said.
+    /// `None` for an entry without a proposal.
     pub verdict: Option<Verdict>,
-    /// What they wrote.
+    /// The state changes that the entry caused.
     pub changes: Vec<Change>,
-    /// Differs where anything up to here did.
+    /// Rolling hash of all entries, verdicts and changes up to this entry.
     pub history: u64,
 }
 
-/// The state, how far it is applied, and a hash of all that led to it.
+/// The replicated state, its applied position, and a hash of its history.
 #[derive(Clone, Debug, Default)]
 pub struct StoredState {
-    /// What the rules have written.
+    /// The state that the rules read and write.
     pub memory: MemoryState,
     /// The last applied entry.
     pub applied: Option<LogId>,
     /// The last applied membership.
     pub membership: StoredMembership,
-    /// Differs where entries, verdicts or changes before it did.
+    /// Rolling hash of all entries, verdicts and changes applied so far.
     pub history: u64,
 }
 
 impl StoredState {
-    /// Applies `entry`.
     pub fn apply(&mut self, entry: &Entry) -> AppliedEntry {
         let position = log_position(&entry.log_id);
         let mut verdict = None;
@@ -74,7 +72,7 @@ impl StoredState {
         self.applied.map_or(0, |log_id| log_id.index)
     }
 
-    /// Drops what came of every call.
+    /// Deletes all idempotency records.
     pub fn clear_idempotency_records(&mut self) {
         let Ok(records) = self
             .memory

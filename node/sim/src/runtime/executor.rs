@@ -1,5 +1,7 @@
-//! Tasks, clock and randomness of one thread. Which of the tasks that could go on does is drawn from the seed, time passes
-//! only when none could, and the tasks of one owner can be stopped for a while or for good in the middle of what they do.
+//! The deterministic single-threaded executor, with its clock and random generator.
+//!
+//! The seed decides which ready task runs next, and time advances only when no task is ready. All tasks of an owner can
+//! be paused or killed at any await point.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -18,33 +20,31 @@ use rand::{Rng as _, RngExt as _, SeedableRng as _};
 
 use super::JoinHandle;
 
-/// Whose task one is: a process of a member, or the world.
+/// Identifies a group of tasks that are paused or killed together, such as one member's process.
 pub type Owner = u64;
-/// Owner of what belongs to no member: clients, the network, who injects the faults.
+/// The owner of tasks that belong to no member, such as messages in flight.
 pub const GLOBAL_OWNER: Owner = 0;
-/// Steps without time passing after which a run is given up.
+/// After this many polls without time advancing, the run is aborted as a livelock.
 const MAX_STEPS_PER_INSTANT: u64 = 2_000_000;
 
 pub(super) type TaskId = u64;
 type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 type ReadySet = Arc<Mutex<BTreeSet<TaskId>>>;
 
-/// A task that ended by a panic.
+/// A task that panicked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskPanic {
-    /// Whose it was.
     pub owner: Owner,
-    /// What it said.
     pub message: String,
 }
 
-/// The run cannot go on.
+/// Why a run cannot make progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StallError {
-    /// Everything waits for something that no clock brings.
+    /// No task is ready and no timer is pending.
     #[error("every task waits for another one")]
     Deadlock,
-    /// Tasks wake each other and no time passes.
+    /// Tasks keep waking each other, so time never advances.
     #[error("tasks keep each other busy while no time passes")]
     Livelock,
 }
@@ -99,7 +99,7 @@ impl Executor {
         self.last_id
     }
 
-    /// Takes one of the tasks that can go on.
+    /// Takes a random task that is ready and not paused.
     fn pick(&mut self) -> Option<(TaskId, Owner, TaskFuture, Waker)> {
         let mut ready = self.ready.lock();
         ready.retain(|task| self.tasks.contains_key(task));
@@ -119,7 +119,7 @@ impl Executor {
         Some((id, task.owner, task.future.take()?, waker))
     }
 
-    /// Lets time pass until the next timer.
+    /// Advances the clock to the next timer and fires it.
     fn advance(&mut self) -> Result<(), StallError> {
         let (&(at, _), _) = self.timers.first_key_value().ok_or(StallError::Deadlock)?;
         self.now = self.now.max(at);
@@ -150,7 +150,7 @@ pub(super) fn current_owner() -> Owner {
     with_executor(|executor| executor.current)
 }
 
-/// Wakes `waker` at `at`, by the timer of this number or a new one.
+/// Schedules `waker` for `at`, reusing the ID `timer` if given. Returns the timer's ID.
 pub(super) fn wake_at(at: Duration, timer: Option<u64>, waker: Waker) -> u64 {
     with_executor(|executor| {
         let number = timer.unwrap_or_else(|| executor.next_id());
@@ -159,7 +159,7 @@ pub(super) fn wake_at(at: Duration, timer: Option<u64>, waker: Waker) -> u64 {
     })
 }
 
-/// Forgets a timer, if the executor is still there.
+/// Cancels a timer, unless the executor has already been dropped or is borrowed.
 pub(super) fn cancel_timer(at: Duration, timer: u64) {
     let removed = EXECUTOR.try_with(|executor| {
         let mut executor = executor.try_borrow_mut().ok()?;
@@ -172,16 +172,16 @@ pub(super) fn has_panicked(task: TaskId) -> bool {
     with_executor(|executor| executor.panics.iter().any(|(panicked, _)| *panicked == task))
 }
 
-/// An owner that nothing belongs to yet.
+/// Allocates a new owner ID.
 pub fn new_owner() -> Owner {
     with_executor(Executor::next_id)
 }
 
-/// Starts a task of `owner`.
+/// Spawns a task that belongs to `owner`.
 pub fn spawn_for<T: Send + 'static>(owner: Owner, future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     let (sender, value) = oneshot::channel();
     let work = Box::pin(async move {
-        // Nobody may wait for it any more.
+        // The join handle may have been dropped.
         drop(sender.send(future.await));
     });
     let task = with_executor(|executor| {
@@ -194,7 +194,7 @@ pub fn spawn_for<T: Send + 'static>(owner: Owner, future: impl Future<Output = T
     JoinHandle { task, value }
 }
 
-/// Ends every task of `owner` where it stands.
+/// Drops every task of `owner` at its current await point.
 pub fn kill(owner: Owner) {
     let killed = with_executor(|executor| {
         executor.paused.remove(&owner);
@@ -204,21 +204,21 @@ pub fn kill(owner: Owner) {
         executor.tasks = others;
         killed
     });
-    // What they hold may wake others when it goes.
+    // Drop them outside the executor's borrow: their destructors may wake other tasks.
     drop(killed);
 }
 
-/// Stops the tasks of `owner` until [`resume`]; time goes on without them.
+/// Pauses the tasks of `owner` until [`resume`]. Time keeps advancing.
 pub fn pause(owner: Owner) {
     with_executor(|executor| executor.paused.insert(owner));
 }
 
-/// Lets the tasks of `owner` go on.
+/// Resumes the tasks of `owner`.
 pub fn resume(owner: Owner) {
     with_executor(|executor| executor.paused.remove(&owner));
 }
 
-/// The panics since the last call.
+/// Returns the panics since the last call.
 pub fn take_panics() -> Vec<TaskPanic> {
     with_executor(|executor| {
         let new = &executor.panics[executor.taken_panics..];
@@ -228,10 +228,10 @@ pub fn take_panics() -> Vec<TaskPanic> {
     })
 }
 
-/// Runs `main` and all that it starts, from nothing but `seed`.
+/// Runs `main` to completion on a fresh executor seeded with `seed`.
 ///
 /// # Errors
-/// If it comes to a standstill.
+/// On deadlock or livelock.
 pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 'static) -> Result<T, StallError> {
     drop(EXECUTOR.replace(Executor::seeded(seed)));
     let mut main = spawn_for(GLOBAL_OWNER, main);
@@ -251,13 +251,13 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 
             break Err(StallError::Livelock);
         }
     };
-    // What is dropped now may still ask for the time.
+    // Drop the tasks outside the executor's borrow: their destructors may read the clock.
     let tasks = with_executor(|executor| std::mem::take(&mut executor.tasks));
     drop(tasks);
     result
 }
 
-/// Lets one task go on; false if none can.
+/// Polls one ready task. Returns false if there is none.
 fn step() -> bool {
     let Some((id, owner, mut work, waker)) = with_executor(Executor::pick) else {
         return false;

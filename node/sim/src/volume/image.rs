@@ -1,4 +1,4 @@
-//! A log as it is at one time.
+//! The contents of a simulated log at one point in time.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use crate::mutation::{Mutation, is_enabled};
 
 use super::Write;
 
-/// Entries, vote, and what was purged and committed.
+/// A log's entries, vote, and last purged and committed IDs.
 #[derive(Clone, Default)]
 pub(super) struct LogImage {
     pub(super) entries: BTreeMap<u64, Entry>,
@@ -17,7 +17,7 @@ pub(super) struct LogImage {
 }
 
 impl LogImage {
-    /// The last entry, or what was purged last.
+    /// Returns the ID of the last entry, or of the last purged one if the log is empty.
     pub(super) fn last(&self) -> Option<LogId> {
         let last = self.entries.last_key_value().map(|(_, entry)| entry.log_id);
         last.or(self.purged)
@@ -38,7 +38,7 @@ impl LogImage {
         self.purged = self.purged.max(Some(upto));
     }
 
-    /// Does what becomes durable.
+    /// Applies a synced write.
     pub(super) fn write(&mut self, write: &Write) {
         match write {
             Write::Append(entries, _) => self.append(entries),

@@ -1,4 +1,4 @@
-//! The log of a volume as openraft uses it: readable at once, acknowledged once it is synced.
+//! openraft's log storage on a simulated volume. Appends are readable immediately and acknowledged once synced.
 
 use std::fmt::Debug;
 use std::io;
@@ -13,14 +13,12 @@ use crate::model::{Entry, Event, LogId, NodeId, TypeConfig, Vote};
 use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;
 
-/// The log of a running member; clones are readers of the same one.
+/// The log of a running member. Clones share the same log.
 #[derive(Clone)]
 pub struct Log {
-    /// Where it is kept.
     pub volume: Volume,
-    /// Whose it is.
     pub member: NodeId,
-    /// Where its votes are told.
+    /// Receives an event for each saved vote.
     pub record: Record,
 }
 

@@ -1,4 +1,4 @@
-//! Simulated clusters: many seeds, the same run twice, scenes that others have played badly, and planted mistakes.
+//! Simulation tests: random seeds, determinism, scripted failure scenarios, and mutations.
 
 mod mutations;
 mod scenarios;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use confman_sim::run::{Options, Report, run};
 
-/// How long a cluster is disturbed, in simulated time.
+/// How long faults are injected, in simulated time.
 const FAULT_DURATION: Duration = Duration::from_secs(20);
 
 fn run_seed(seed: u64) -> Report {

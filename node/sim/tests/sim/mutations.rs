@@ -1,4 +1,4 @@
-//! Plants one mistake after the other: invariants are worth something only if they notice.
+//! Enables each mutation in turn, to prove that the invariants detect real bugs.
 
 use confman_sim::mutation::{Mutation, enable_mutation};
 use confman_sim::run::Report;
@@ -6,10 +6,10 @@ use confman_sim::run::Report;
 use crate::run_seed;
 use crate::scenarios::restart_after_truncation;
 
-/// The most seeds that a mistake may stay unnoticed for.
+/// Each mutation must be detected within this many seeds.
 const MAX_SEEDS: u64 = 300;
 
-/// Which invariant notices each mistake.
+/// The invariant that must detect each mutation.
 const DETECTED_BY: [(Mutation, &str); 12] = [
     (Mutation::AcknowledgedBeforeSync, "acknowledged-writes-survive"),
     (Mutation::VoteNotKept, "votes-are-kept"),
@@ -29,7 +29,7 @@ fn is_violated(report: &Report, invariant: &str) -> bool {
     report.violations.iter().any(|found| found.invariant == invariant)
 }
 
-/// The first seed at which `invariant` complains; every complaint up to there is printed.
+/// Returns the first seed that violates `invariant`, and prints every invariant violated up to that seed.
 fn first_violating_seed(name: &str, invariant: &str) -> Option<u64> {
     let mut others = std::collections::BTreeMap::new();
     let found = (1..=MAX_SEEDS).find(|seed| {
@@ -46,7 +46,7 @@ fn first_violating_seed(name: &str, invariant: &str) -> Option<u64> {
 }
 
 #[test]
-#[ignore = "up to 300 seeds for each mistake"]
+#[ignore = "up to 300 seeds for each mutation"]
 fn long_each_mutation_violates_its_invariant() {
     let only = std::env::var("MISTAKE").ok();
     let mut missed = Vec::new();
@@ -58,7 +58,7 @@ fn long_each_mutation_violates_its_invariant() {
         }
         enable_mutation(Some(mutation));
         let is_detected = if mutation == Mutation::TruncationNotKept {
-            // Random faults line up for this one only once in hundreds of seeds.
+            // Random faults trigger this mutation only once in hundreds of seeds, so use a scripted scenario.
             let (_, violations) = restart_after_truncation();
             violations.iter().any(|found| found.invariant == invariant)
         } else {

@@ -1,5 +1,5 @@
-//! Scenes that other clusters have played badly, by name in `docs/development/testing.md`; each with five members and nothing else that
-//! disturbs them.
+//! Scripted scenarios that have broken other Raft systems; `docs/development/testing.md` names them. Each runs five
+//! members with no random faults.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,10 +18,9 @@ use confman_sim::runtime::{new_owner, sleep, spawn_for};
 use confman_sim::writer::{WriteOutcome, propose};
 use openraft::raft::AppendEntriesRequest;
 
-/// Longer than any lease and several elections.
+/// Longer than any leader lease plus several elections.
 const SETTLE_TIME: Duration = Duration::from_secs(15);
 
-/// Who leads, and everybody else.
 fn leader_and_followers(cluster: &Cluster) -> (Process, [NodeId; 4]) {
     let leader = cluster
         .leader()
@@ -31,7 +30,7 @@ fn leader_and_followers(cluster: &Cluster) -> (Process, [NodeId; 4]) {
     (leader, others.try_into().expect("there are five"))
 }
 
-/// Only members of one group see each other.
+/// Partitions the network, so that two members can communicate only if they share a group.
 fn partition(cluster: &Cluster, groups: &[&[NodeId]]) {
     let everybody: BTreeSet<NodeId> = cluster.hosts().into_keys().collect();
     cluster.with_links(|links| {
@@ -45,12 +44,12 @@ fn partition(cluster: &Cluster, groups: &[&[NodeId]]) {
     });
 }
 
-/// Has `member` write something that changes nothing; true if it says that it is written.
+/// Sends a no-op write through `member`. Returns true if it was acknowledged.
 async fn can_write(cluster: &Cluster, member: &Process) -> bool {
     write_noop(cluster, member).await.is_some()
 }
 
-/// The verdict on such a write; none without an answer.
+/// Sends a no-op write through `member` and returns its verdict, or `None` if it was not acknowledged.
 async fn write_noop(cluster: &Cluster, member: &Process) -> Option<Verdict> {
     let proposal = Proposal {
         proposed_at: Timestamp::default(),
@@ -152,7 +151,7 @@ fn snapshot_inside_log_does_not_stall_apply() {
         let snapshot = leader.raft.get_snapshot().await.expect("it runs").expect("a snapshot");
         assert!(can_write(&cluster, &leader).await);
 
-        // The follower has both entries, and the leader does not know it.
+        // The follower has both entries, but the leader does not know that.
         let (vote, last) = (leader.metrics().vote, leader.metrics().last_applied);
         let mut entries = cluster.record.log();
         entries.retain(|entry| Some(entry.log_id) > prev_log_id);

@@ -1,4 +1,5 @@
-//! Many seeds: nothing is violated, and what could have been is tried. `make sim` runs more of them.
+//! Runs many seeds, and checks both the invariants and that the faults occurred often enough. `make sim` runs more
+//! seeds.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +8,9 @@ use confman_sim::run::Report;
 
 use crate::run_seed;
 
-/// Seeds of the short form.
+/// Default number of seeds.
 const SEEDS: u64 = 200;
-/// What so many runs must have come to, and how often at least: a run that disturbs nothing proves nothing.
+/// Minimum counts per `SEEDS` runs. Runs in which nothing goes wrong would prove nothing.
 const MIN_COUNTS: [(&str, u64); 17] = [
     ("leaders", 600),
     ("entries committed", 10_000),
@@ -30,7 +31,6 @@ const MIN_COUNTS: [(&str, u64); 17] = [
     ("reads of a member that lags", 100),
 ];
 
-/// The number in the environment variable `name`.
 fn env_number(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().expect("a number"))
@@ -55,7 +55,7 @@ fn no_invariant_is_violated_whatever_the_seed() {
     eprintln!("{seeds} runs: {counts:#?}");
     let violations: Vec<u64> = violations.iter().map(|report| report.seed).collect();
     assert_eq!(violations, Vec::<u64>::new(), "seeds that violate something");
-    // A replay of a few seeds says nothing about how often things happen.
+    // A few seeds are too small a sample for the minimum counts.
     if seeds < SEEDS {
         return;
     }

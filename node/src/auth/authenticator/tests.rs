@@ -1,4 +1,4 @@
-//! Tests of [`super`].
+//! Tests of `Authenticator`.
 
 use confman_core::api_key::{ApiKeyRecord, InactiveKeyError, KeyScope};
 use confman_core::ids::NamespacePath;
@@ -122,7 +122,7 @@ async fn throttled_address_still_accepts_valid_credentials() {
     params.distinguished_name.push(rcgen::DnType::CommonName, "ada");
     let leaf = params.signed_by(&rcgen::KeyPair::generate().expect("a key"), &ca);
     let certificate = Credential::ClientCertificate([leaf.expect("a certificate").der().clone()].into());
-    // As during a flood of forged tokens.
+    // Simulate a flood of forged tokens.
     authenticator.budget.exhaust(Duration::from_hours(1));
     for valid in [key(&text), token(&signer), certificate] {
         let caller = authenticator.log_in(&valid, CLIENT_ADDRESS).await;
@@ -146,7 +146,7 @@ async fn anonymous_reads_require_cluster_setting() {
     assert!(caller.scope.read_only && !open.is_human(&caller.person.principal));
 }
 
-/// A directory that can be changed.
+/// An `AuthSource` whose identity settings can be replaced.
 struct MutableAuthSource(Mutex<Arc<Identity>>);
 
 impl AuthSource for MutableAuthSource {

@@ -1,4 +1,4 @@
-//! Tests of [`super`].
+//! Tests of client certificate authentication.
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,

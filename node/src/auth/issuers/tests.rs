@@ -1,4 +1,4 @@
-//! Tests of [`super`] against a real issuer.
+//! Tests of `Issuers` against a local OIDC server.
 
 use confman_core::principal::Principal;
 use confman_oidc_testing::{Behavior, Server, Signer};
@@ -8,7 +8,7 @@ use super::*;
 use crate::auth::service_accounts::tests::mounted;
 use crate::time::now;
 
-/// Asks as often as it is told to.
+/// A policy without a fetch rate limit.
 const UNTHROTTLED: RefreshPolicy = RefreshPolicy {
     min_fetch_interval: Duration::ZERO,
     ..DEFAULT_POLICY
@@ -194,7 +194,7 @@ async fn background_refresh_fetches_only_stale_keys() {
     );
 }
 
-/// Every token here has one thing wrong with it.
+/// Each token has exactly one defect.
 #[tokio::test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
 async fn invalid_tokens_are_rejected_with_specific_reason() {

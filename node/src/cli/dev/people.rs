@@ -1,4 +1,5 @@
-//! The people of dev mode: an issuer of tokens whose key lies beside the data, and which the cluster trusts from the start.
+//! Dev mode's sample users. Their tokens are signed with a key in the data directory, which the cluster trusts from
+//! bootstrap.
 
 use std::path::Path;
 
@@ -14,13 +15,13 @@ use serde_json::{Value, json};
 use super::persistent_file::read_or_create;
 use crate::time::now;
 
-/// Names of the people, in lower case: admins of `/`, and so of everything.
+/// The sample users' names, in lower case. Both are root admins.
 pub(super) const NAMES: [&str; 2] = ["ada", "bob"];
-/// How long a token lasts, in hours.
+/// Token lifetime in hours.
 pub(super) const TOKEN_HOURS: i64 = 8;
 
 const REALM: &str = "dev";
-/// Nothing is ever fetched from there: the cluster holds the key.
+/// Never fetched, because the issuer's key is inline.
 const URL: &str = "https://dev.confman.invalid";
 const AUDIENCE: &str = "confman";
 const KEY_ID: &str = "dev";
@@ -31,7 +32,7 @@ pub struct DevUsers {
 }
 
 impl DevUsers {
-    /// Those whose key is in `folder`; a new key for an empty one.
+    /// Loads the signing key from `dir`, generating one on first use.
     pub fn load(dir: &Path) -> anyhow::Result<Self> {
         let pkcs8 = read_or_create(dir, "people-key", || {
             let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
@@ -43,7 +44,7 @@ impl DevUsers {
         Ok(Self { key })
     }
 
-    /// What makes the cluster trust their tokens.
+    /// Returns identity settings that trust these users' tokens.
     pub fn identity(&self) -> Identity {
         let public = URL_SAFE_NO_PAD.encode(self.key.public_key());
         let keys = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": KEY_ID, "alg": "EdDSA", "x": public}]});
@@ -65,7 +66,7 @@ impl DevUsers {
         }
     }
 
-    /// As roles name them.
+    /// Returns the users as principals, for granting roles.
     pub fn principals() -> impl Iterator<Item = Principal> {
         NAMES.into_iter().map(|name| Principal {
             kind: PrincipalKind::User,
@@ -74,7 +75,7 @@ impl DevUsers {
         })
     }
 
-    /// Each of them with a new token, for the console.
+    /// Returns each user with a fresh token, for the console.
     pub(super) fn sample_users(&self) -> Vec<SampleUser> {
         let user = |name: &str| SampleUser {
             name: name.to_owned(),
@@ -83,7 +84,7 @@ impl DevUsers {
         NAMES.map(user).into()
     }
 
-    /// A token of `name` that works from now on.
+    /// Issues a token for `name`, valid for `TOKEN_HOURS`.
     pub fn token(&self, name: &str) -> String {
         let seconds = now().as_millis() / 1000;
         let expiry = seconds + TOKEN_HOURS * 3600;

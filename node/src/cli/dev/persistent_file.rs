@@ -1,4 +1,4 @@
-//! What dev mode makes once and keeps beside the data.
+//! Files that dev mode generates once and keeps in the data directory.
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write as _};
@@ -7,8 +7,8 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-/// The content of the file `name` in `folder`: what `make` gives where there is none yet. Nobody else may read it: it
-/// signs or opens what only the owner of the folder may.
+/// Reads the file `name` in `dir`, first creating it from `make` if it is missing. The mode is 0600, because these
+/// files hold signing and encryption keys.
 pub(super) fn read_or_create(
     dir: &Path,
     name: &str,

@@ -1,4 +1,4 @@
-//! Bodies: bounded before they are read, read before they are parsed, and named by field when they are wrong.
+//! Reads request bodies within size, time and memory limits, and parses them with errors that name the invalid field.
 
 use std::borrow::Cow;
 use std::pin::pin;
@@ -21,20 +21,20 @@ use super::context::{RequestContext, bad_parameter};
 use super::proof;
 use super::reservation::MAX_UNRESERVED_BYTES;
 
-/// Most bodies are there by then; the others count among the requests that wait.
+/// Most bodies arrive within this time. Slower ones count against the limit on waiting requests.
 const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIME`]. A length announced above it is refused before
-/// anything is read, and so is an encoding: what a small body becomes is not known before it has been decoded.
+/// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIME`]. An oversized `Content-Length` is
+/// rejected before reading, and so is any `Content-Encoding`, because the decoded size cannot be known in advance.
 ///
-/// Meanwhile the call has no place among those who are worked for: a client may take as long as it likes to send nothing.
+/// The request gives up its concurrency slot meanwhile, so that slow clients cannot hold slots.
 pub async fn read(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let bytes = receive(ctx, body).await?;
     proof::check_body(&ctx.caller, &bytes)?;
     Ok(bytes)
 }
 
-/// A body of text or JSON as UTF-8 without a byte-order mark; any other body as it is.
+/// Converts a text or JSON body to UTF-8 without a byte-order mark. Other bodies are returned unchanged.
 pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Problem> {
     if !media_type(headers).is_some_and(|kind| kind == "text/plain" || kind.ends_with("json")) {
         return Ok(bytes);
@@ -42,7 +42,8 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     match confman_formats::decode(&bytes, charset(headers)).map(|decoded| decoded.text) {
         Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
         Ok(Cow::Owned(text)) => Ok(text.into()),
-        // ASCII is the same in every charset that a label may have been meant for.
+        // Tolerate an unknown charset if the body is ASCII, which reads the same in any charset the client may have
+        // meant.
         Err(DecodeError::UnknownCharset(_)) if bytes.is_ascii() && !bytes.contains(&0) => Ok(bytes.clone()),
         Err(error @ DecodeError::UnknownCharset(_)) => {
             Err(Problem::new(ProblemType::UnsupportedMediaType, error.to_string())
@@ -86,7 +87,7 @@ async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
     let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
     let deadline = Instant::now() + limits::BODY_TIME.duration();
-    // Without a length, only reading tells whether the body is small.
+    // Without a known length, read first to find out whether the body needs a reservation.
     if length.is_none_or(|length| length <= MAX_UNRESERVED_BYTES) {
         read_with_deadline(ctx, deadline, read_past(MAX_UNRESERVED_BYTES, &mut body, &mut bytes)).await?;
         if bytes.len() <= MAX_UNRESERVED_BYTES {
@@ -109,7 +110,7 @@ async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     Ok(bytes.into())
 }
 
-/// Appends to `bytes` until there are more than `count`, or the body ends.
+/// Appends to `bytes` until it holds more than `count` bytes or the body ends.
 async fn read_past(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) -> Result<(), Problem> {
     while bytes.len() <= count {
         match body.frame().await {
@@ -152,7 +153,7 @@ pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(
     read_json(ctx, body).await.and_then(validated)
 }
 
-/// Like [`read_request`], for a handler that has [`read`] the body and needs its bytes again.
+/// Like [`read_request`], for a handler that has already [`read`] the body and still needs its bytes.
 pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
     ctx: &RequestContext,
     bytes: &Bytes,
@@ -197,7 +198,7 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     Ok(parsed)
 }
 
-/// Refuses a body that is not announced as JSON.
+/// Rejects a request whose `Content-Type` is not JSON.
 pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
     if media_type(headers).as_deref() == Some("application/json") {
         return Ok(());
@@ -205,7 +206,7 @@ pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
     Err(unsupported_media_type("application/json"))
 }
 
-/// The value in the body of a write, by its media type and the parameter `type`.
+/// Parses the body of a write as a config value, according to its media type and the `type` parameter.
 pub fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Problem> {
     let headers = ctx.headers();
     let kind = media_type(headers);
@@ -245,7 +246,7 @@ fn media_type(headers: &HeaderMap) -> Option<String> {
     Some(text.split(';').next().unwrap_or("").trim().to_ascii_lowercase())
 }
 
-/// Refuses JSON nested deeper than [`limits::VALUE_DEPTH`] without parsing it.
+/// Rejects JSON nested deeper than [`limits::VALUE_DEPTH`] without parsing it.
 fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
     let (mut depth, mut in_text, mut escaped) = (0_usize, false, false);
     for byte in bytes {
@@ -266,7 +267,7 @@ fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The problem of a value that is none.
+/// Maps a `ValueError` to an HTTP problem.
 pub fn invalid_value(error: &ValueError) -> Problem {
     let problem = |kind| Problem::new(kind, error.to_string()).field("value");
     match error {

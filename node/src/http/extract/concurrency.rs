@@ -1,5 +1,5 @@
-//! Places of those who are worked for. Nobody keeps one while they wait for something that is no work: the rest of their own
-//! body, or a state that may never come.
+//! Limits the number of requests processed at once. A request releases its slot while it is only waiting, such as for
+//! the rest of its body or for a future log index.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub use crate::compat::http_extract_concurrency::*;
 use crate::shares::{Quota, Share, Shares};
 
-/// The places of a port: half for whoever comes first, since that costs least; the other half in shares of addresses, so that
-/// one cannot take them all.
+/// The request slots of one port. Half are first come, first served, which is cheapest; the other half are shared
+/// fairly between client addresses, so that one address cannot take them all.
 pub struct ConcurrencyLimiter {
     first_come: Arc<Semaphore>,
     per_address: Shares<IpAddr>,
@@ -25,7 +25,7 @@ enum SlotPermit {
     PerAddress { _permit: Share<IpAddr> },
 }
 
-/// The work for one call.
+/// One request's slot in a `ConcurrencyLimiter`. Released on drop.
 pub struct RequestSlot {
     limiter: Arc<ConcurrencyLimiter>,
     address: IpAddr,
@@ -36,7 +36,7 @@ pub struct RequestSlot {
 impl ConcurrencyLimiter {
     const HALF: usize = limits::REQUESTS.value / 2;
 
-    /// As many as [`limits::REQUESTS`], and as many for those who wait.
+    /// Allows [`limits::REQUESTS`] active requests, and as many waiting ones.
     pub fn new() -> Arc<Self> {
         Arc::new(Self {
             first_come: Arc::new(Semaphore::new(Self::HALF)),
@@ -45,7 +45,7 @@ impl ConcurrencyLimiter {
         })
     }
 
-    /// How many are taken.
+    /// Number of slots in use.
     pub fn taken(&self) -> usize {
         Self::HALF - self.first_come.available_permits() + self.per_address.taken()
     }
@@ -60,12 +60,12 @@ impl ConcurrencyLimiter {
 }
 
 impl RequestSlot {
-    /// Begins, if there is a place for `address`.
+    /// Takes a slot for `address`, or fails as overloaded.
     pub fn begin(limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
         Self::begin_within(Quota::Fair, limiter, address)
     }
 
-    /// Begins, if there is a place for `address` within `quota`.
+    /// Like [`Self::begin`], with an explicit per-address `quota`.
     pub fn begin_within(quota: Quota, limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
         let permit = limiter.acquire(address, quota)?;
         Ok(Self {
@@ -76,19 +76,19 @@ impl RequestSlot {
         })
     }
 
-    /// Gives the place back until [`Self::resume`].
+    /// Releases the slot until [`Self::resume`].
     pub fn pause(&self) {
         drop(self.permit.lock().take());
     }
 
-    /// Takes a place again, if there is one.
+    /// Reacquires a slot, or fails as overloaded.
     pub fn resume(&self) -> Result<(), Problem> {
         let permit = self.limiter.acquire(self.address, self.quota)?;
         *self.permit.lock() = Some(permit);
         Ok(())
     }
 
-    /// Whoever waits for long counts among those who wait, until this is dropped.
+    /// Counts this request against the limit on waiting requests until the returned share is dropped.
     pub fn wait(&self) -> Result<Share<IpAddr>, Problem> {
         let share = self.limiter.waiting.take_within(self.quota, self.address, 1);
         share.ok_or_else(overloaded)

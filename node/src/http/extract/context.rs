@@ -1,4 +1,4 @@
-//! One authenticated request on its way to a handler: who, which route, which query.
+//! The `RequestContext` that the router passes to each handler: caller, route, headers and validated query.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -27,39 +27,37 @@ use crate::raft::read::ReadError;
 use crate::shares::Share;
 use crate::telemetry::trace::Trace;
 
-/// Who calls, as far as the route asks for it.
+/// The caller of a request, authenticated as far as its route requires.
 #[derive(Clone, Debug)]
 pub enum Caller {
-    /// The route is open.
+    /// The route needs no authentication.
     Anyone,
-    /// Somebody who logged in, and with what.
+    /// An authenticated caller and their credential.
     Known(Arc<AuthenticatedCaller>, Credential),
-    /// Nobody in particular, where such may read.
+    /// No credential, on a cluster that allows anonymous reads.
     Anonymous(Arc<AuthenticatedCaller>),
-    /// The operator, by the certificate of its connection.
+    /// The operator, authenticated by its client certificate.
     Courier,
 }
 
-/// A request that passed the entrance.
+/// Everything about an admitted request except its body.
 pub struct RequestContext {
-    /// Its row in the route table.
+    /// The matched entry of the route table.
     pub route: &'static Route,
-    /// Who calls.
     pub caller: Caller,
-    /// Its ids.
+    /// The request's trace IDs and span.
     pub trace: Trace,
-    /// Its place among those who are worked for; none on routes that always answer.
+    /// The request's concurrency slot; `None` on routes that are exempt from the limit.
     pub work: Option<RequestSlot>,
-    /// Its part of the memory budget; none for reads and for the operator.
+    /// The body's share of the memory budget; `None` for reads and for the operator.
     pub(crate) reservation: Option<BodyReservation>,
-    /// The request without its body, which is still unread.
     head: Parts,
-    /// Checked against the route's parameters.
+    /// Query parameters, validated against the route.
     query: Vec<(String, String)>,
 }
 
 impl RequestContext {
-    /// Checks the query: only parameters of the route, each at most once.
+    /// Creates the context. Rejects query parameters that are repeated or unknown to the route.
     pub fn new(
         route: &'static Route,
         caller: Caller,
@@ -81,7 +79,7 @@ impl RequestContext {
         })
     }
 
-    /// Waits for something that is no work, without a place among those who are worked for.
+    /// Releases the concurrency slot while awaiting `wait`, then reacquires it.
     pub async fn without_slot<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
         let Some(slot) = &self.work else {
             return wait.await;
@@ -92,23 +90,23 @@ impl RequestContext {
         Ok(output)
     }
 
-    /// As [`Self::without_slot`], for what may take long: only so many may wait at once.
+    /// Like [`Self::without_slot`], for long waits, which count against the limit on waiting requests.
     pub async fn long_wait<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
         let _waiting = self.begin_waiting()?;
         self.without_slot(wait).await
     }
 
-    /// A place among those who wait for long, until it is dropped.
+    /// Counts this request against the limit on waiting requests until the guard is dropped.
     pub fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
         self.work.as_ref().map(RequestSlot::wait).transpose()
     }
 
-    /// The path with `/` and `:` as they are meant. Keys are decoded by `confman_api::target`.
+    /// The path with `%2F` and `%3A` decoded. `confman_api::target` decodes the rest of a key.
     pub fn path(&self) -> &str {
         self.head.uri.path()
     }
 
-    /// The same with the query as it came.
+    /// The same path as [`Self::path`], followed by the original query string.
     pub fn path_and_query(&self) -> String {
         self.head
             .uri
@@ -117,17 +115,15 @@ impl RequestContext {
             .unwrap_or_default()
     }
 
-    /// The request without its body.
+    /// The request's method, URI, headers and extensions.
     pub fn head(&self) -> &Parts {
         &self.head
     }
 
-    /// Headers of the request.
     pub fn headers(&self) -> &HeaderMap {
         &self.head.headers
     }
 
-    /// A query parameter.
     pub fn parameter(&self, name: &str) -> Option<&str> {
         self.query
             .iter()
@@ -135,12 +131,12 @@ impl RequestContext {
             .map(|(_, value)| value.as_str())
     }
 
-    /// The whole query, for binding a cursor to it.
+    /// All query parameters, for binding a cursor to them.
     pub fn query(&self) -> &[(String, String)] {
         &self.query
     }
 
-    /// A parameter that is `true` or `false`; absent is false.
+    /// Parses a boolean query parameter, which defaults to `false`.
     pub fn flag(&self, name: &'static str) -> Result<bool, Problem> {
         match self.parameter(name) {
             None | Some("false") => Ok(false),
@@ -149,7 +145,7 @@ impl RequestContext {
         }
     }
 
-    /// How fresh the answer must be.
+    /// Parses the `consistency` parameter, which defaults to stale reads.
     pub fn consistency(&self) -> Result<Consistency, Problem> {
         match self.parameter("consistency") {
             None => Ok(Consistency::Stale),
@@ -158,12 +154,12 @@ impl RequestContext {
         }
     }
 
-    /// The oldest state that the answer may come from.
+    /// Parses the `maxAge` parameter: the maximum staleness that the client accepts.
     pub fn max_age(&self) -> Result<Option<Duration>, Problem> {
         self.duration("maxAge")
     }
 
-    /// How long the answer may wait for a change.
+    /// Parses the `wait` parameter: how long a long poll may wait for a change.
     pub fn wait(&self) -> Result<Option<Duration>, Problem> {
         let wait = self.duration("wait")?;
         let longest = limits::LONG_POLL.duration();
@@ -173,7 +169,7 @@ impl RequestContext {
         Ok(wait)
     }
 
-    /// A parameter like `500ms` or `5s`.
+    /// Parses a duration parameter such as `500ms` or `5s`.
     fn duration(&self, name: &'static str) -> Result<Option<Duration>, Problem> {
         let Some(text) = self.parameter(name) else {
             return Ok(None);
@@ -183,8 +179,8 @@ impl RequestContext {
         duration.map(Some).ok_or_else(invalid)
     }
 
-    /// The connection is this call's alone from now on and counts as such: it needs no place among the others. False if
-    /// it carries other calls too.
+    /// Dedicates the connection to this request, so that it no longer counts against the connection limit. Returns
+    /// `false` for HTTP/2, where the connection carries other requests too.
     pub fn release_connection_slot(&self) -> bool {
         if self.head.version >= Version::HTTP_2 {
             return false;
@@ -195,12 +191,12 @@ impl RequestContext {
         true
     }
 
-    /// Frees the connection's place for as long as this call watches. It must hold a place among the watches.
+    /// Frees the connection's slot until the guard is dropped. The request must already hold a watch permit.
     pub fn park_connection(&self) -> Option<ParkGuard> {
         self.head.extensions.get::<Connection>().map(Connection::park)
     }
 
-    /// Items on a page.
+    /// Parses the `limit` parameter: the number of items per page.
     pub fn page_limit(&self) -> Result<usize, Problem> {
         let Some(text) = self.parameter("limit") else {
             return Ok(limits::PAGE_DEFAULT.value);
@@ -211,7 +207,7 @@ impl RequestContext {
         }
     }
 
-    /// The caller of a route for known callers, to be asked what they may do.
+    /// Returns the caller for authorization checks, or 401 for the operator and on unauthenticated routes.
     pub fn actor(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
             Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
@@ -221,7 +217,7 @@ impl RequestContext {
         }
     }
 
-    /// The caller as they logged in, with their address: what commands carry.
+    /// Returns the actor to put in a command: the caller's login and IP address.
     pub fn actor_with_address(&self) -> Result<Actor, Problem> {
         let ip = self.head.extensions.get::<RemoteAddress>();
         let actor = self.actor()?;
@@ -231,7 +227,7 @@ impl RequestContext {
         })
     }
 
-    /// On whose behalf the call writes.
+    /// Returns the credential and trace ID that accompany a write, or 401 without a credential.
     pub fn origin(&self) -> Result<WriteOrigin, Problem> {
         let credential = match &self.caller {
             Caller::Known(_, credential) => credential.clone(),
@@ -249,12 +245,13 @@ impl RequestContext {
     }
 }
 
-/// `uri` with the slashes and colons of its path that are percent-encoded; none if it has none. Clients that are generated
-/// from the description encode them, since a parameter is one segment to them. Done once, before anything looks at the
-/// path: only a key may still be encoded afterwards.
+/// Decodes `%2F` and `%3A` in the path of `uri`; returns `None` if there are none.
+///
+/// Clients generated from the `OpenAPI` document encode these, because they treat a parameter as one segment. This runs
+/// once, before any handler reads the path; afterwards, only a key may still be encoded.
 fn decode_separators(uri: &Uri) -> Option<Uri> {
     let encoded = uri.path();
-    // Nearly every path ends here, and costs one look.
+    // Fast path for almost every request.
     if !encoded.contains('%') {
         return None;
     }
@@ -299,12 +296,12 @@ fn parse_query(route: &Route, uri: &Uri) -> Result<Vec<(String, String)>, Proble
     Ok(query)
 }
 
-/// A problem with the query parameter `name`.
+/// Builds the problem for an invalid query parameter. `reason` completes "the parameter NAME …".
 pub fn bad_parameter(name: &str, reason: &str) -> Problem {
     Problem::new(ProblemType::InvalidParameter, format!("the parameter {name} {reason}")).field(name)
 }
 
-/// Refuses the parameters in `names`, which mean nothing for what the path names.
+/// Rejects the request if it has any parameter in `names`, for parameters that do not apply to the target.
 pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> Result<(), Problem> {
     match names.iter().find(|name| ctx.parameter(name).is_some()) {
         Some(name) => Err(bad_parameter(name, reason)),
@@ -312,12 +309,12 @@ pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> 
     }
 }
 
-/// What may not be read does not exist.
+/// The 404 for both missing and unreadable resources, so that callers cannot tell them apart.
 pub fn not_found() -> Problem {
     Problem::new(ProblemType::NotFound, "the path names nothing that the caller may read")
 }
 
-/// The problem of a read that cannot be as fresh as asked.
+/// Maps a failure to meet the requested consistency to an HTTP problem.
 pub fn read_problem(error: &ReadError) -> Problem {
     match error {
         ReadError::NoLeader => Problem::new(ProblemType::NoLeader, error.to_string()),
@@ -331,7 +328,7 @@ pub fn read_problem(error: &ReadError) -> Problem {
     }
 }
 
-/// The problem of a state that cannot be read: the node is about to stop.
+/// Logs a storage read error and returns a 500. The node is about to stop.
 pub fn storage_problem(error: &dyn std::error::Error) -> Problem {
     tracing::error!(error = with_causes(error), "the state cannot be read");
     Problem::new(

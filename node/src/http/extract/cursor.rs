@@ -1,4 +1,4 @@
-//! Cursors: a place in a list, bound to the query it came from. Opaque to clients, but no secret.
+//! Pagination cursors: a position in a listing, bound to the query that produced it. Opaque to clients, but not secret.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -12,12 +12,12 @@ use sha2::{Digest as _, Sha256};
 use super::context::{RequestContext, bad_parameter};
 pub use crate::compat::http_extract_cursor::*;
 
-/// The cursor for `place` in the list of `call`.
+/// Encodes `position` as a cursor for this request's query.
 pub fn encode(ctx: &RequestContext, position: &str) -> String {
     form::encode(&fingerprint(ctx), position)
 }
 
-/// The place that the cursor of `call` names; none without one.
+/// Returns the position in the request's cursor, or `None` if it has no cursor.
 pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
     let Some(text) = ctx.parameter("cursor") else {
         return Ok(None);
@@ -30,18 +30,18 @@ pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
         .ok_or_else(invalid_cursor)
 }
 
-/// The key that the cursor of `call` names; none without one.
+/// Like [`decode`], for listings whose position is a config key.
 pub fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
     let key = |text: String| ConfigKey::parse(&text).map_err(|_| invalid_cursor());
     decode(ctx)?.map(key).transpose()
 }
 
-/// The problem of a cursor that belongs to another query.
+/// The problem for a cursor that was issued for a different query.
 pub fn invalid_cursor() -> Problem {
     bad_parameter("cursor", "was not returned by this query").limit("nextCursor")
 }
 
-/// Digest of path and query, without what may differ from page to page.
+/// Hashes the path and query, except for parameters that may change between pages.
 pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
     let mut query: Vec<_> = ctx
         .query()
@@ -66,7 +66,8 @@ pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
     URL_SAFE_NO_PAD.encode(&digest[..9])
 }
 
-/// What a place ends with to name the state of the first page. Empty at cluster version 1, whose nodes cannot read it.
+/// Returns the cursor suffix that records the first page's log index. Empty at cluster version 1, whose nodes cannot
+/// parse it.
 pub fn state_suffix(state: &confman_store::StateReader, index: u64) -> String {
     if state.cluster_version() > 1 {
         format!(" {index}")
@@ -75,7 +76,7 @@ pub fn state_suffix(state: &confman_store::StateReader, index: u64) -> String {
     }
 }
 
-/// A place without its [`state_suffix`], and the state that the suffix names.
+/// Splits a cursor position from the log index in its [`state_suffix`].
 pub(crate) fn split_state(text: &str) -> Result<(&str, Option<u64>), Problem> {
     match text.rsplit_once(' ') {
         Some((position, index)) => Ok((position, Some(index.parse().map_err(|_| invalid_cursor())?))),

@@ -1,4 +1,4 @@
-//! What a path names: a config namespace, or a key in one, whichever exists for the caller.
+//! Resolves a URL path that may name either a config namespace or a key, depending on what the caller can see.
 
 use confman_api::problem::Problem;
 use confman_api::target::{self, KeyTarget};
@@ -9,23 +9,23 @@ use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 pub use crate::compat::http_extract_path_target::*;
 
-/// What a path may name, by its form.
+/// A URL path parsed both as a namespace and as a key.
 pub struct PathTarget {
     namespace: Option<NamespacePath>,
     key: Option<KeyTarget>,
 }
 
-/// What a path names.
+/// The namespace or key that a path refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResolvedTarget<'t> {
     /// A config namespace.
     Namespace(&'t NamespacePath),
-    /// A key, which may or may not be there.
+    /// A key, which may not exist.
     Key(&'t KeyTarget),
 }
 
 impl PathTarget {
-    /// Parses the path behind a route's prefix.
+    /// Parses the part of the path after a route's prefix.
     pub fn parse(path: &str) -> Result<Self, Problem> {
         let namespace = target::namespace(path);
         let key = if path == "/" { None } else { Some(target::key(path)) };
@@ -38,7 +38,7 @@ impl PathTarget {
         }
     }
 
-    /// A path that names a key, whatever namespaces there are.
+    /// Creates a target that resolves to `key` even if a namespace has the same path.
     pub(crate) fn from_key(key: KeyTarget) -> Self {
         Self {
             namespace: None,
@@ -46,8 +46,8 @@ impl PathTarget {
         }
     }
 
-    /// What it names for `actor`, who wants to do `action` there. What they may not does not exist: a hidden namespace is
-    /// looked for as a key, like any name that is not there.
+    /// Resolves the path for an `actor` who wants to perform `action`. A namespace where they may not is treated as
+    /// missing, so the path is then tried as a key.
     pub fn resolve(
         &self,
         namespaces: &Namespaces,
@@ -65,7 +65,7 @@ impl PathTarget {
 }
 
 impl ResolvedTarget<'_> {
-    /// The namespace, or that of the key.
+    /// The namespace itself, or the one that contains the key.
     pub fn namespace(&self) -> &NamespacePath {
         match self {
             Self::Namespace(namespace) => namespace,

@@ -7,7 +7,8 @@ use http::request::Parts;
 use super::context::Caller;
 use crate::time::now;
 
-/// Checks time, method, target and headers. Call it once, on arrival: watches and long polls outlast the proof.
+/// Checks the proof's time, method, target and headers. Call it once, on arrival: watches and long polls outlast the
+/// proof.
 pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     check(caller, |token| {
         token.check_fresh(now())?;
@@ -17,7 +18,7 @@ pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     })
 }
 
-/// Checks the body, once it is read.
+/// Checks that the proof covers this body.
 pub fn check_body(caller: &Caller, body: &[u8]) -> Result<(), Problem> {
     check(caller, |token| token.check_body(body))
 }
@@ -32,7 +33,7 @@ fn check(caller: &Caller, check: impl FnOnce(LoginToken) -> Result<(), LoginToke
     LoginToken::parse(text).and_then(check).map_err(problem)
 }
 
-/// The answer to a refused login token.
+/// Builds the 401 for a rejected login token.
 pub fn problem(error: LoginTokenError) -> Problem {
     Problem::new(ProblemType::Unauthorized, error.to_string()).field(PROBLEM_FIELD)
 }

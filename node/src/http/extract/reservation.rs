@@ -1,4 +1,4 @@
-//! Reserves a request body's part of the memory budget, for as long as the request is handled.
+//! Reserves a request body's share of the memory budget while the request is being handled.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub(super) const MAX_UNRESERVED_BYTES: usize = 4 << 10;
 
 const RESERVE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What one request has of the budget; nothing at first.
+/// One request's share of the memory budget for bodies. Starts empty, and is released on drop.
 pub(crate) struct BodyReservation {
     budget: Shares<Principal>,
     principal: Principal,
@@ -32,13 +32,13 @@ impl BodyReservation {
         }
     }
 
-    /// Reserves `bytes` if that needs no waiting.
+    /// Reserves `bytes` if they are available now, and returns whether they were.
     pub(super) fn try_take(&self, bytes: usize) -> bool {
         let share = self.budget.take_when_free(self.principal.clone(), bytes).now_or_never();
         share.map(|share| *self.share.lock() = Some(share)).is_some()
     }
 
-    /// Reserves `bytes`, or refuses the request after [`RESERVE_TIMEOUT`].
+    /// Reserves `bytes`, or rejects the request after [`RESERVE_TIMEOUT`].
     pub(super) async fn take(&self, bytes: usize) -> Result<(), Problem> {
         let share = timeout(
             RESERVE_TIMEOUT,
@@ -49,7 +49,7 @@ impl BodyReservation {
         Ok(())
     }
 
-    /// Returns what the body turned out not to need.
+    /// Releases the part of the reservation above `bytes`.
     pub(super) fn shrink_to(&self, bytes: usize) {
         if let Some(share) = self.share.lock().as_mut() {
             share.shrink_to(bytes);

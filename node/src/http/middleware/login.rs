@@ -1,4 +1,5 @@
-//! Which credential a request carries: exactly one of a key, a token and a certificate. And the problem when it is no good.
+//! Extracts a request's single credential (API key, bearer token or client certificate), authenticates it, and maps
+//! failures to HTTP problems.
 
 use std::sync::Arc;
 
@@ -24,10 +25,10 @@ const API_KEY_FIELD: &str = "X-API-Key";
 const BEARER_FIELD: &str = "Authorization";
 const CERTIFICATE_FIELD: &str = "client certificate";
 
-/// Who calls a route for known callers.
+/// Authenticates the caller of a route that requires a login.
 pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
     let Some(credential) = extract_credential(head, route.is_spring())? else {
-        // Only where nothing is changed, and only where the cluster lets everybody read.
+        // Anonymous access is limited to GET, and to clusters that allow anonymous reads.
         let anonymous = match route.method {
             Method::Get => authenticator.anonymous(),
             Method::Put | Method::Post | Method::Patch | Method::Delete => Err(LoginError::Missing),
@@ -43,7 +44,7 @@ pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) 
     }
 }
 
-/// What the request carries; two things at once are refused, since they may be of two people.
+/// Returns the request's credential. More than one is rejected, because they could belong to different callers.
 fn extract_credential(head: &Parts, accepts_basic: bool) -> Result<Option<Credential>, Problem> {
     let key = single_header(&head.headers, &API_KEY, API_KEY_FIELD)?
         .map(|value| Credential::ApiKey(header_text(value).into()));
@@ -80,7 +81,7 @@ fn single_header<'h>(
     Ok(value)
 }
 
-/// What is no text is no credential either.
+/// Treats a non-ASCII header as empty, which is never a valid credential.
 fn header_text(value: &HeaderValue) -> &str {
     value.to_str().unwrap_or("")
 }
@@ -90,8 +91,8 @@ fn strip_scheme<'h>(value: &'h HeaderValue, scheme: &str) -> Option<&'h str> {
     given.eq_ignore_ascii_case(scheme).then(|| rest.trim())
 }
 
-/// The password of Basic authentication. No response challenges for it, so that browsers neither prompt for it nor send it
-/// on their own.
+/// Extracts the password of Basic authentication. No response sends a Basic challenge, so browsers neither prompt for a
+/// password nor send one on their own.
 fn basic_password(encoded: &str) -> Result<String, Problem> {
     let decoded = STANDARD.decode(encoded).unwrap_or_default();
     // An API key has no colon; a user name such as `key:orders` may.
@@ -112,7 +113,6 @@ fn bearer_token(value: &HeaderValue) -> Result<&str, Problem> {
     })
 }
 
-/// The answer to somebody who is not let in.
 fn login_problem(error: &LoginError) -> Problem {
     let unauthorized = |field: &str| Problem::new(ProblemType::Unauthorized, error.to_string()).field(field);
     match error {

@@ -1,4 +1,4 @@
-//! What is kept of a request when it has been answered: its metrics, its span, and a log line if it was slow.
+//! Instruments each request: records its metrics and span, and logs it if it was slow.
 
 use std::time::{Duration, Instant};
 
@@ -9,20 +9,19 @@ use http::{HeaderMap, Response};
 use crate::telemetry::metrics::Metrics;
 use crate::telemetry::trace::Trace;
 
-/// A request that takes longer is logged.
+/// Requests that take at least this long are logged.
 const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// One request from its header to the header of its answer.
+/// Measures one request, from receiving its headers to producing the response headers.
 pub(in crate::http) struct RequestObserver {
     method: &'static str,
-    /// A pattern of the route table.
+    /// The route's path pattern, as in the route table.
     route: &'static str,
     started: Instant,
     trace: Trace,
 }
 
 impl RequestObserver {
-    /// A request with this header has come.
     pub(in crate::http) fn begin(method: &'static str, route: &'static str, headers: &HeaderMap) -> Self {
         Self {
             method,
@@ -32,12 +31,11 @@ impl RequestObserver {
         }
     }
 
-    /// Its ids.
     pub(in crate::http) fn trace(&self) -> &Trace {
         &self.trace
     }
 
-    /// It ends in `problem`, whatever else happens.
+    /// Records that the request failed with `problem`.
     pub(in crate::http) fn record_problem(&self, metrics: &Metrics, problem: &Problem) {
         tracing::debug!(
             status = problem.status,
@@ -53,7 +51,8 @@ impl RequestObserver {
         }
     }
 
-    /// It is answered with `response`, which gets the ids. That it `waited` for a change does not make it slow.
+    /// Records the finished request and adds the trace headers to `response`. Time `waited` in a long poll is not
+    /// counted.
     pub(in crate::http) fn end(self, metrics: &Metrics, waited: Duration, response: &mut Response<Body>) {
         let elapsed = self.started.elapsed().saturating_sub(waited);
         let status = response.status().as_u16();

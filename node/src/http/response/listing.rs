@@ -10,7 +10,7 @@ use super::{negotiate, reply};
 use crate::http::run_blocking;
 use crate::raft::read::ReadPoint;
 
-/// 200 with `listing`, and the headers that say how fresh the read was.
+/// Responds 200 with `listing` and the freshness headers.
 pub(crate) async fn respond(
     headers: &HeaderMap,
     read_point: ReadPoint,
@@ -23,10 +23,10 @@ pub(crate) async fn respond(
     Ok(response)
 }
 
-/// 200 with a listing that is already JSON.
+/// Responds 200 with a listing that is already serialized as JSON, converting it if the client prefers YAML.
 pub(crate) async fn from_json(headers: &HeaderMap, json: Vec<u8>) -> Result<Response<Body>, Problem> {
     let mut response = if negotiate::prefers_yaml(headers) {
-        // A page can have megabytes.
+        // A page can be several megabytes, so convert it on a blocking thread.
         let yaml = run_blocking(move || reply::to_yaml(&json)).await??;
         let content_type = HeaderValue::from_static(Representation::Yaml.media_type());
         reply::with_body(StatusCode::OK, content_type, yaml)

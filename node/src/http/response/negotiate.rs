@@ -1,4 +1,4 @@
-//! Which representation of a value a client gets, and whether it needs one at all.
+//! Content negotiation (`Accept`) and conditional requests (`If-Match`, `If-None-Match`).
 
 pub use crate::compat::http_response_negotiate::*;
 use confman_api::problem::{Problem, ProblemType};
@@ -10,12 +10,12 @@ use http::HeaderMap;
 use http::HeaderName;
 use http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 
-/// The form of a value that the client prefers.
+/// Selects the client's preferred format for a single value.
 pub fn representation(headers: &HeaderMap) -> Result<Representation, Problem> {
     select_media_type(headers, Representation::ALL, Representation::media_type)
 }
 
-/// The form of all the values of a namespace that the client prefers.
+/// Selects the client's preferred format for an effective view.
 pub fn view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
     select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
@@ -27,7 +27,7 @@ pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
     select_media_type(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)
 }
 
-/// Refuses bytes as text.
+/// Rejects a request for a binary value as plain text.
 pub fn check_representable(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
     match (representation, value_type) {
         (Representation::Text, ValueType::Binary) => {
@@ -48,7 +48,7 @@ pub fn check_representable(representation: Representation, value_type: ValueType
     }
 }
 
-/// The candidate with the best quality, the earlier one of equals; 406 with the list of them if none is accepted.
+/// Selects the candidate with the highest quality, preferring earlier ones. Returns 406 if none is acceptable.
 fn select_media_type<T: Copy, const N: usize>(
     headers: &HeaderMap,
     candidates: [T; N],
@@ -62,7 +62,7 @@ fn select_media_type<T: Copy, const N: usize>(
     if !headers.contains_key(ACCEPT) || accept == "*/*" {
         return Ok(candidates[0]);
     }
-    // Most clients name the one form that they want.
+    // Fast path: most clients name exactly one media type.
     if let Some(named) = candidates
         .into_iter()
         .find(|candidate| essence(media_type(*candidate)) == accept)
@@ -93,10 +93,10 @@ fn essence(media_type: &str) -> &str {
     media_type.split(';').next().unwrap_or(media_type).trim()
 }
 
-/// Names under which clients also ask for YAML; RFC 9512 registers the first.
+/// Media types that clients use for YAML; RFC 9512 registers the first.
 const YAML_MEDIA_TYPES: [&str; 3] = ["application/yaml", "application/x-yaml", "text/yaml"];
 
-/// Refuses a client that does not take `media_type`.
+/// Returns 406 unless the client accepts `media_type`.
 pub fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result<(), Problem> {
     select_media_type(headers, [media_type], |only| only).map(drop)
 }
@@ -132,7 +132,7 @@ fn quality(accept: &str, media_type: &str) -> u32 {
     best.1
 }
 
-/// What is behind `q=` in a parameter.
+/// Returns the value of a `q=` parameter.
 fn quality_parameter(parameter: &str) -> Option<&str> {
     let (name, weight) = parameter.split_once('=')?;
     name.trim().eq_ignore_ascii_case("q").then(|| weight.trim())
@@ -148,7 +148,7 @@ fn parse_thousandths(text: &str) -> u32 {
     }
 }
 
-/// True if `If-None-Match` names `digest`.
+/// Returns `true` if `If-None-Match` matches `digest`, so that the client's copy is current.
 pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
     let Some(first) = headers.get(IF_NONE_MATCH) else {
         return false;
@@ -165,7 +165,7 @@ pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
         .any(|candidate| candidate == "*" || candidate == tag)
 }
 
-/// What `If-Match` or `If-None-Match` asks of a write (RFC 9110, section 13.1).
+/// Parses a write's precondition from `If-Match` or `If-None-Match` (RFC 9110, section 13.1).
 pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
     let invalid = |name: &'static str, limit: &'static str| {
         let detail = format!("{name} of a write must be {limit}");
@@ -192,7 +192,7 @@ pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
     }
 }
 
-/// The revision that `If-Match` or `If-None-Match: *` asks for, of what is tagged by revisions.
+/// Parses the precondition for a resource whose `ETag` is its revision. `If-None-Match: *` yields revision 0.
 pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     let invalid = |name: &'static str| {
         let limit = "one \"<revision>\", or If-None-Match: *";

@@ -1,4 +1,4 @@
-//! The renderers under the paths and signatures of release 0.1.0. They are in `confman_formats::write`.
+//! Keeps the renderers' paths and signatures from release 0.1.0. The implementations are in `confman_formats::write`.
 
 pub use confman_formats::write::{Entry, RenderError, properties};
 
@@ -7,7 +7,7 @@ pub mod dotenv {
     pub use confman_formats::write::dotenv::name_of;
     use confman_formats::write::dotenv::{self, Dialect};
 
-    /// The file, or the first key that it cannot hold.
+    /// Renders the file, or fails on the first key that the format cannot represent.
     pub fn render<'e>(entries: impl IntoIterator<Item = super::Entry<'e>>) -> Result<String, super::RenderError> {
         dotenv::render(entries, Dialect::Sh).complete()
     }

@@ -1,4 +1,4 @@
-//! Answers: JSON, problems, and the headers that go with published values.
+//! Builds JSON and problem responses, and sets the headers that accompany published values.
 
 use std::fmt::Write as _;
 
@@ -16,33 +16,32 @@ use super::negotiate;
 pub use crate::compat::http_response_reply::*;
 use crate::raft::read::ReadPoint;
 
-/// Version number of the value in the answer.
+/// The version number of the returned value.
 pub const VERSION: HeaderName = HeaderName::from_static("confman-version");
-/// Log index that the answer has seen; of a write: its own.
+/// The log index that a read reflects, or at which a write was applied.
 pub const INDEX: HeaderName = HeaderName::from_static("confman-index");
-/// Since when the value in the answer is older than its schemas allow, RFC 3339.
+/// When the value became due for rotation under its schemas, in RFC 3339 format.
 pub const ROTATION_DUE: HeaderName = HeaderName::from_static("confman-rotation-due");
-/// What to use instead of the key in the answer, which is deprecated: text with what is not printable ASCII percent-encoded, as
-/// gRPC does it. (The `Deprecation` of RFC 9745 is a date, and schemas have none.)
+/// The deprecation advice for the returned key, with everything but printable ASCII percent-encoded as in gRPC. The
+/// `Deprecation` header of RFC 9745 does not fit, because it needs a date and schemas have none.
 pub const DEPRECATED: HeaderName = HeaderName::from_static("confman-deprecated");
 /// Milliseconds since the state was last known to be current.
 pub const AGE: HeaderName = HeaderName::from_static("confman-age-ms");
 
-/// Lines that the header of an answer has room for from the beginning: as many as a value has.
+/// Preallocated header count; enough for a response with a value.
 const HEADER_CAPACITY: usize = 11;
 
-/// What was read is for this caller only, and may have changed the next moment.
+/// `Cache-Control` for reads, which are specific to the caller and may change at any time.
 const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
 /// JSON media type.
 pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
-/// An answer of one kind of body.
 pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
     with_shared_body(status, content_type, body.into())
 }
 
-/// The same without a copy of its own.
+/// Like [`with_body`], but shares the bytes instead of owning a copy.
 pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
@@ -51,19 +50,19 @@ pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, bo
     response
 }
 
-/// 304: what the client has is still right.
+/// Builds an empty 304 response.
 pub fn not_modified() -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NOT_MODIFIED;
     response
 }
 
-/// 200 with JSON.
+/// Builds a 200 response with a JSON body.
 pub fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
     Ok(with_body(StatusCode::OK, JSON, to_json(value)?))
 }
 
-/// `value` as a JSON document.
+/// Serializes `value`, and maps a failure to a 500.
 pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
     serde_json::to_vec(value).map_err(|error| {
         tracing::error!(%error, "an answer cannot be written as JSON");
@@ -71,27 +70,26 @@ pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
     })
 }
 
-/// A JSON document as YAML.
+/// Converts a JSON document to YAML.
 pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
     let failed = || Problem::new(ProblemType::Internal, "the answer cannot be written as YAML");
     let yaml = confman_api::yaml::from_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
     Ok(yaml.into_bytes())
 }
 
-/// The answer where a command came to something that it cannot come to.
+/// Logs and returns a 500 for an outcome that the proposed command should never produce.
 pub fn unexpected_outcome(outcome: &Outcome) -> Problem {
     tracing::error!(?outcome, "the state machine answered something else than was asked");
     Problem::new(ProblemType::Internal, "the state machine answered something else")
 }
 
-/// The entity tag of what is in the answer.
 pub fn set_etag(response: &mut Response<Body>, tag: String) {
     if let Ok(tag) = HeaderValue::try_from(tag) {
         response.headers_mut().insert(ETAG, tag);
     }
 }
 
-/// Tag and number of a published value, and that the answer depends on what is accepted.
+/// Sets the `ETag`, version and `Vary` headers of a published value.
 pub fn set_value_headers(response: &mut Response<Body>, number: u64, digest: &Digest) {
     set_etag(response, negotiate::etag(digest));
     response.headers_mut().insert(VERSION, HeaderValue::from(number));
@@ -103,14 +101,14 @@ pub(crate) fn set_vary_accept(response: &mut Response<Body>) {
     response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
 }
 
-/// Says that nobody on the way may keep the answer: there is a secret in it.
+/// Forbids caching of a response that contains a secret.
 pub fn set_no_store(response: &mut Response<Body>) {
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
 }
 
-/// Says how fresh the answer is, and that shared caches must leave it alone: HTTP keeps them from answers to `Authorization`
-/// only, not from those to an API key.
+/// Sets the index and age headers, and marks the response as private. Shared caches skip responses to `Authorization`
+/// on their own, but not responses to an API key.
 pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
     let headers = response.headers_mut();
     headers.entry(CACHE_CONTROL).or_insert(PRIVATE);
@@ -121,14 +119,14 @@ pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoin
     }
 }
 
-/// Says that the value should have been replaced at `since`.
+/// Sets the header that says that the value has been due for rotation since `since`.
 pub fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
         response.headers_mut().insert(ROTATION_DUE, since);
     }
 }
 
-/// Says what to use instead of the key in the answer.
+/// Sets the header with the deprecation advice for the returned key.
 pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     let mut text = String::with_capacity(advice.len());
     for byte in advice.bytes() {
@@ -145,7 +143,7 @@ pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     }
 }
 
-/// The answer to a request that ends in `problem`.
+/// Builds the `application/problem+json` response for `problem`.
 pub fn problem(problem: &Problem) -> Response<Body> {
     let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let body = serde_json::to_vec(problem).unwrap_or_default();
@@ -170,7 +168,7 @@ pub fn problem(problem: &Problem) -> Response<Body> {
     response
 }
 
-/// [`json`], with the headers that say how fresh the read was.
+/// Like [`json`], and also sets the freshness headers.
 pub(crate) fn json_with_freshness(read_point: ReadPoint, value: &impl Serialize) -> Result<Response<Body>, Problem> {
     let mut response = json(value)?;
     set_freshness_headers(&mut response, read_point);

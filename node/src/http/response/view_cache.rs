@@ -1,7 +1,7 @@
-//! Rendered effective views, shared by everybody who reads the same state in the same format.
+//! Caches rendered effective views for all callers who read the same state in the same format.
 //!
-//! Nothing is ever invalidated: a key names the state that it was rendered from, so a change leads to another key, and a write
-//! to an unrelated namespace does not. Callers are authorised before they get here.
+//! Nothing is ever invalidated: the cache key identifies the revision that was rendered, so a change produces a new
+//! key, while a write to an unrelated namespace does not. Callers must be authorized before they use the cache.
 
 use std::io::Write as _;
 use std::num::NonZero;
@@ -17,7 +17,7 @@ use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use tokio::sync::Semaphore;
 
-/// Memory of an entry besides its body.
+/// Estimated memory of an entry, excluding its body.
 const ENTRY_OVERHEAD_BYTES: usize = 512;
 /// A smaller body fits one packet anyway.
 const MIN_COMPRESSED_BYTES: usize = 1024;
@@ -27,14 +27,14 @@ const MIN_COMPRESSED_BYTES: usize = 1024;
 pub(crate) struct ViewKey {
     /// The entity tag: cluster, revision, namespace, format and page.
     pub(crate) tag: Digest,
-    /// What the cursor of the next page is made of besides: the query's fingerprint and the cluster version.
+    /// The remaining inputs of the next page's cursor: the query's fingerprint and the cluster version.
     pub(crate) cursor: Option<(String, u16)>,
-    /// The encryption keys.
+    /// A digest of the encryption keys.
     pub(crate) keys: Option<Digest>,
     pub(crate) accepts_gzip: bool,
 }
 
-/// A view, or one page of it.
+/// An encoded view, or one page of it.
 #[derive(Debug)]
 pub(crate) struct RenderedView {
     pub(crate) body: Bytes,
@@ -45,7 +45,8 @@ pub(crate) struct RenderedView {
 }
 
 impl RenderedView {
-    /// Compresses it, unless it is small or has secrets: their size would leak to whoever can add values beside them.
+    /// Gzips the body, unless it is small or contains secrets: the compressed size would leak them to anyone who can
+    /// add values to the same view.
     pub(crate) fn compressed(self) -> Self {
         if self.has_secrets || self.body.len() < MIN_COMPRESSED_BYTES {
             return self;
@@ -62,7 +63,8 @@ impl RenderedView {
     }
 }
 
-/// A view, or why the format cannot show it. That is cached too: a thousand pods would each render it to be refused.
+/// A rendered view, or the reason why the format cannot represent it. The error is cached too, or every pod would
+/// render the view only to be rejected.
 pub(crate) type CachedView = Arc<Result<RenderedView, Problem>>;
 
 #[derive(Clone)]
@@ -74,20 +76,20 @@ impl Weighter<ViewKey, CachedView> for SizeWeighter {
     }
 }
 
-/// The cache of a node.
+/// A size-bounded cache of rendered effective views.
 pub struct ViewCache {
     views: Cache<ViewKey, CachedView, SizeWeighter>,
-    /// By namespace: an applied log index, and the revision of its view at that index.
+    /// For each namespace, an applied log index and the revision of its view at that index.
     revisions: Cache<NamespacePath, (u64, u64)>,
-    /// Bounds the memory of views that are being rendered.
+    /// Limits concurrent rendering, to bound its memory.
     renderers: Semaphore,
 }
 
 impl ViewCache {
-    /// Holds up to `bytes`.
+    /// Creates a cache with a capacity of `bytes`.
     pub fn new(bytes: usize) -> Self {
         let items = bytes / (16 << 10);
-        // In several shards, the largest view would not fit one.
+        // Use one shard, because the largest view would not fit in a fraction of the capacity.
         let options = OptionsBuilder::new()
             .shards(1)
             .estimated_items_capacity(items)
@@ -112,7 +114,7 @@ impl ViewCache {
         }
     }
 
-    /// The revision of the view of `namespace` at the log index `applied`, which is `read` once per index.
+    /// Returns the revision of the namespace's view at log index `applied`, calling `read` only once per index.
     pub(crate) fn revision<E>(
         &self,
         namespace: &NamespacePath,
@@ -131,7 +133,8 @@ impl ViewCache {
         self.views.get(key)
     }
 
-    /// Of all who miss `key` at once, one runs `render` and the others wait. If it faults or is dropped, the next one tries.
+    /// Returns the cached view or renders it. Concurrent misses share one `render`; if that fails or is cancelled, the
+    /// next waiter tries.
     pub(crate) async fn get_or_render(
         &self,
         key: &ViewKey,

@@ -1,4 +1,4 @@
-//! How the cluster does and who is in it, for the admins of `/`.
+//! Cluster administration for root admins: status, membership, leadership transfer and snapshots.
 
 use std::time::Duration;
 
@@ -23,10 +23,10 @@ use crate::http::response::reply;
 use crate::raft::membership::{MembershipError, MembershipOutcome};
 use crate::raft::wire::MembershipAsk;
 
-/// How long an answer waits for a snapshot; a large one goes on behind it.
+/// How long the request waits for a snapshot. A slower one continues in the background, and the response is 202.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Every member, with what it says of itself.
+/// Returns the self-reported status of every member.
 pub async fn status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let state = app.reader.state();
     write::authorize(
@@ -38,7 +38,7 @@ pub async fn status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
     reply::json(&app.reporter.cluster(&cluster).await)
 }
 
-/// Adds or removes one member. 202 while a new one catches up; asked again, it says how far that is.
+/// Adds or removes one member. Returns 202 while a new member catches up; repeat the request to see its progress.
 pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     sync_roles(app, ctx).await?;
     let incoming = begin(app, ctx, body).await?;
@@ -46,7 +46,7 @@ pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> R
     change_members(app, change, &incoming.actor.principal).await
 }
 
-/// Has the leader add or remove one member for `by`, who may.
+/// Asks the leader to add or remove a member on behalf of `by`, who must already be authorized.
 pub(super) async fn change_members(
     app: &App,
     MembershipBody { add, remove }: MembershipBody,
@@ -69,7 +69,7 @@ pub(super) async fn change_members(
     Ok(response)
 }
 
-/// Hands the leadership over.
+/// Transfers leadership to another voter.
 pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     sync_roles(app, ctx).await?;
     let incoming = begin(app, ctx, body).await?;
@@ -81,7 +81,7 @@ pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Res
     request_leader_transfer(app, transfer, &incoming.actor.principal).await
 }
 
-/// Has the leader hand over for `by`, who may ask for it.
+/// Asks the leader to transfer leadership on behalf of `by`, who must already be authorized.
 pub(super) async fn request_leader_transfer(
     app: &App,
     TransferBody { to }: TransferBody,
@@ -96,11 +96,11 @@ pub(super) async fn request_leader_transfer(
     }
 }
 
-/// Takes a snapshot of this node, up to what it has applied now.
+/// Snapshots this node's state up to its last applied entry.
 pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let incoming = begin(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a snapshot");
-    // The metrics of Raft may lag behind the state.
+    // Read the index from the state, because Raft's metrics may lag behind it.
     let applied = app.reader.state().applied().map_or(0, |position| position.index);
     let failed = |error: &dyn std::error::Error| {
         tracing::error!(error = with_causes(error), "a snapshot cannot be taken");
@@ -112,7 +112,8 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
         .metrics(move |metrics| index_of(metrics.snapshot) >= applied, "the snapshot")
         .await;
     if app.room.is_low_locally() {
-        // What is kept for members that lag is worth less than writes: they get the snapshot. Raft purges nothing beyond that.
+        // Free space matters more than the log kept for lagging members, which can install the snapshot instead. Raft
+        // never purges past the snapshot.
         app.raft
             .trigger()
             .purge_log(applied)
@@ -136,13 +137,14 @@ fn index_of(log_id: Option<LogId>) -> u64 {
     log_id.map_or(0, |log_id| log_id.index)
 }
 
-/// That the caller is an admin of `/` now: no rule decides about these calls in the log.
+/// Catches up with the leader, so that the admin check that follows sees current roles. These operations bypass the
+/// state machine, so nothing authorizes them again later.
 pub(super) async fn sync_roles(app: &App, ctx: &RequestContext) -> Result<(), Problem> {
     ctx.actor()?;
     app.read_barrier().await.map(drop)
 }
 
-/// Reads the call of an admin of `/`, whose body is JSON if it has one.
+/// Requires a root admin and reads the body, which must be JSON if present.
 pub(super) async fn begin(app: &App, ctx: &RequestContext, body: Body) -> Result<IncomingWrite, Problem> {
     let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
     if !incoming.bytes.is_empty() {

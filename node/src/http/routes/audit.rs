@@ -1,4 +1,5 @@
-//! The audit trail of a namespace, those below it, and the changes that it inherits: in pages, or as an export of the whole chain.
+//! Serves the audit log of a namespace, including its descendants and the changes that it inherits, either in pages or
+//! as an export of the whole chain.
 
 mod export;
 mod filter;
@@ -25,8 +26,8 @@ use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 
-/// One page of events, without those that the query does not ask for and those of namespaces that the caller may not
-/// read; or the export.
+/// Returns a page of the events that match the query and that the caller may read, or an export if `Accept` asks for
+/// one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
     let filter = AuditFilter::from_query(ctx)?;
@@ -60,8 +61,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         export::export(app, scope).await?
     } else {
         let page = app.read_blocking(move |view| {
-            // An ancestor's event is listed only if it changed this view. Who cannot read the ancestor may see it unless the
-            // namespace has been created again or has stopped inheriting since.
+            // An ancestor's event is listed only if it changed this view. A caller who cannot read the ancestor still
+            // sees it, unless the namespace has since been recreated or has stopped inheriting.
             let created_at = view.namespaces().get(&namespace).map(|it| it.created_at);
             let ancestors = layers(view.namespaces(), &namespace);
             let is_inherited =

@@ -1,4 +1,4 @@
-//! Backups on demand, for the admins of `/`.
+//! Takes and lists backups on demand, for root admins.
 
 use axum::body::Body;
 use confman_api::cluster::BackupsView;
@@ -14,7 +14,7 @@ use crate::http::extract::context::RequestContext;
 use crate::http::response::{listing, reply};
 use crate::tasks::backup::TakeBackupError;
 
-/// Takes one, and answers once it is complete. It is taken to its end also when the caller is gone.
+/// Takes a backup and responds when it is complete. The backup finishes even if the client disconnects.
 pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     admin::sync_roles(app, ctx).await?;
     let incoming = admin::begin(app, ctx, body).await?;
@@ -25,7 +25,7 @@ pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     reply::json(&result.map_err(|error| backup_problem(&error))?)
 }
 
-/// Every complete one; none where there is no place for them.
+/// Lists the complete backups. The list is empty if no destination is configured.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     write::authorize(
         &app.reader.state().namespaces(),

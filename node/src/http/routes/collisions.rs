@@ -9,8 +9,8 @@ use confman_core::state::StateView as _;
 use confman_formats::write::Layout;
 use confman_store::{ReadError, SnapshotView};
 
-/// Moves each key behind the older keys that it collides with, because renderers give a name to the first. Keys of the same
-/// age, and those without a collision, keep their order.
+/// Sorts each key after the older keys that it collides with, because renderers give a name to the first. Keys of the
+/// same age, and those without a collision, keep their order.
 pub(super) fn oldest_first(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
@@ -36,7 +36,8 @@ pub(super) fn oldest_first(
     Ok(())
 }
 
-/// The log index since which one of `layers` has had `key` without a deletion, as far as its history is kept.
+/// Returns the log index since which `key` has been continuously live in one of `layers`, as far as history is
+/// retained.
 fn live_since(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
     let mut since = u64::MAX;
     for layer in layers {

@@ -1,4 +1,4 @@
-//! Tells the operator which live values differ from those of a `ConfigSet`, without revealing any.
+//! Reports to the operator which live values differ from a `ConfigSet`'s, without revealing the values.
 
 use axum::body::Body;
 use confman_api::problem::Problem;
@@ -10,7 +10,7 @@ use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 
-/// Compares digests, linearizable.
+/// Compares the expected digests with the live ones, in a linearizable read.
 pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let CompareValues { namespace, expected } = body::read_json(ctx, body).await?;
     app.read_barrier().await?;

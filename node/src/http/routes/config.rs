@@ -30,15 +30,14 @@ use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/config";
 
-/// What a read waits for a change of: the keys of a namespace, or one of them.
+/// The namespace or single key whose changes a long poll waits for.
 pub(super) struct PollTarget {
-    /// The namespace.
     pub(super) namespace: NamespacePath,
-    /// The key.
+    /// `None` for the whole namespace.
     pub(super) key: Option<ConfigKey>,
 }
 
-/// What the path of `call` names for its caller, now; none if nothing that they may read.
+/// Resolves the request's path against the current state. Returns `None` if it names nothing that the caller may read.
 pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<PollTarget>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let namespaces = app.reader.state().namespaces();
@@ -55,13 +54,13 @@ pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<Poll
     }))
 }
 
-/// A key's value, or a namespace's keys: whichever the path names. What may not be read does not exist.
+/// Returns a key's value or lists a namespace, depending on the path. Anything that the caller may not read is a 404.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    // Malformed paths are refused before anything waits.
+    // Reject malformed paths before waiting for consistency.
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (target, wants_meta) = match target::suffixed_key(path, meta::SUFFIX) {
         Ok(Some(key)) => (PathTarget::from_key(key), true),
-        // The root namespace has no metadata, like every other.
+        // Namespaces have no metadata, and neither does the root.
         Err(_) if path == "/:meta" => return Err(not_found()),
         Ok(None) => (PathTarget::parse(path)?, false),
         Err(problem) => return Err(problem),
@@ -78,7 +77,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
 }
 
-/// The value of a key in a namespace that the caller may read.
+/// Responds with a key's value. The caller must already be authorized.
 fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -139,7 +138,8 @@ fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {
     }
 }
 
-/// The answer with a value: its metadata are in `document`, as JSON.
+/// Responds with `value` in the given format. For JSON and YAML, `document` supplies the value with its metadata as
+/// JSON.
 pub(super) fn value_response(
     value: &ConfigValue,
     representation: Representation,
@@ -162,7 +162,7 @@ fn json_document(version: &Version) -> Vec<u8> {
     body
 }
 
-/// Says that there is no such key, and as of when: whoever waits for it goes on from there.
+/// Builds a 404 with the freshness headers, so that a client can long-poll for the key from that index.
 fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response<Body> {
     let mut problem = not_found();
     problem.instance = Some(ctx.path().to_owned());
@@ -172,7 +172,8 @@ fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response
     response
 }
 
-/// Writes a key directly. The rules decide in the log; what they would refuse for want of a role is not even proposed.
+/// Publishes a value without review. Callers without the role are rejected here; the state machine checks all other
+/// rules.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;

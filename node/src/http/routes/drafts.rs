@@ -1,4 +1,4 @@
-//! Drafts: read, listed, written and thrown away by editors.
+//! Lets editors read, list, write and delete drafts.
 
 mod list;
 
@@ -27,7 +27,7 @@ use crate::raft::validate::ValidationError;
 
 const PREFIX: &str = "/api/v1/drafts";
 
-/// The draft of a key, or those of a namespace: whichever the path names.
+/// Returns a key's draft or lists a namespace's drafts, depending on the path.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let actor = ctx.actor()?;
@@ -66,13 +66,13 @@ async fn read_draft(
     Ok(response)
 }
 
-/// A draft as its editors see it.
+/// Converts a draft to its API form, masking it if the key is secret.
 fn draft_view(app: &App, draft: Draft) -> Result<DraftView, Problem> {
     let rules = app.key_rules(&draft.namespace, &draft.key)?;
     Ok(DraftView::of(draft, rules.is_hidden()))
 }
 
-/// What publishing `value` would break now; none where that is too much to look at.
+/// Returns the schema violations that publishing `value` would cause now, or `None` if checking is too expensive.
 async fn find_violations(
     app: &App,
     target: &KeyTarget,
@@ -81,7 +81,7 @@ async fn find_violations(
     let (validator, value) = (app.judge.clone(), value.clone());
     let KeyTarget { namespace, key } = target.clone();
     let validate = move || {
-        // In a hurry only what is compiled already is looked at.
+        // Compile the schemas first, because inline validation only uses those that are already compiled.
         validator.schemas(&namespace)?;
         validator.inline().would_violate(&namespace, &key, &value)
     };
@@ -92,7 +92,8 @@ async fn find_violations(
     }
 }
 
-/// Writes the draft of a key. It may break the schema: the answer warns, and its submission is refused.
+/// Writes a key's draft. A draft may violate the schema: the response lists the violations, and submitting it is
+/// rejected.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;
@@ -124,7 +125,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// Throws the draft of a key away.
+/// Deletes a key's draft.
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;

@@ -1,5 +1,5 @@
-//! What a namespace sees: its own values over those that it inherits. Who may read the namespace may read what it sees,
-//! since that is what inheriting means.
+//! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
+//! the inherited values too. Rendered views are shared through the `ViewCache`.
 
 use std::sync::Arc;
 
@@ -39,7 +39,7 @@ use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/effective";
 
-/// One value, or all of them: whichever the path names.
+/// Returns one effective value or the whole view, depending on the path.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let actor = ctx.actor()?;
@@ -54,7 +54,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
 }
 
-/// What `target` names for `actor`, in a namespace that exists.
+/// Resolves `target` for `actor`, requiring its namespace to exist.
 fn resolve_existing<'t>(
     target: &'t PathTarget,
     namespaces: &Namespaces,
@@ -64,24 +64,25 @@ fn resolve_existing<'t>(
     resolved.filter(|resolved| namespaces.contains_key(resolved.namespace()))
 }
 
-/// The namespace whose view the path of `call` names, or a key of it, for its caller now; none if nothing that they may read.
+/// Returns the namespace that the request's path currently refers to, or `None` if the caller may not read it.
 pub(super) fn target_namespace(app: &App, ctx: &RequestContext) -> Result<Option<NamespacePath>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let resolved = resolve_existing(&target, &app.reader.state().namespaces(), ctx.actor()?);
     Ok(resolved.map(|resolved| resolved.namespace().clone()))
 }
 
-/// The last log index at which a value that `namespace` sees may have changed, or what it inherits from.
+/// Returns the last log index at which the namespace's effective values or its inheritance may have changed.
 pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<u64, ReadError> {
     let lineage = lineage(view.namespaces(), namespace);
     let last = inheritance_chain(iter_lineage(&lineage)).try_fold(0, |last: u64, layer| {
         Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
     })?;
-    // Rows may be newer than the namespaces: what is inherited may be another thing by then.
+    // Rows may be newer than the in-memory namespaces, and inheritance may have changed since; cap at the applied
+    // index.
     Ok(last.min(view.applied().map_or(0, |applied| applied.index)))
 }
 
-/// [`revision`] of the state that is applied now.
+/// Returns the [`revision`] for the currently applied state, through the cache.
 pub(super) fn current_revision(app: &App, namespace: &NamespacePath) -> Result<u64, Problem> {
     let found = app.reader.state().read(|view| {
         let applied = view.applied().map_or(0, |applied| applied.index);
@@ -90,12 +91,12 @@ pub(super) fn current_revision(app: &App, namespace: &NamespacePath) -> Result<u
     found.map_err(|error| storage_problem(&error))
 }
 
-/// The namespaces that are seen through `namespace` at the moment of `view`, nearest first.
+/// Returns the namespaces that contribute to the effective view of `namespace`, nearest first.
 pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
     access::layers(view.namespaces(), namespace)
 }
 
-/// The value of one key as its namespace sees it.
+/// Responds with the effective value of one key.
 async fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -141,12 +142,12 @@ async fn read_value(
     Ok(response)
 }
 
-/// The format that a view is asked for in.
+/// The requested output format of a view.
 #[derive(Clone, Copy)]
 struct ViewFormat {
     representation: ViewRepresentation,
     dialect: Dialect,
-    /// True to leave out what dotenv cannot render, instead of refusing.
+    /// Whether to omit keys that dotenv cannot represent, instead of failing.
     is_partial: bool,
 }
 
@@ -164,7 +165,7 @@ impl ViewFormat {
         })
     }
 
-    /// What tells it from the others in an entity tag.
+    /// Identifies this format within an entity tag.
     fn etag_component(self) -> String {
         let media_type = self.representation.media_type();
         if self.representation == ViewRepresentation::Dotenv {
@@ -174,7 +175,7 @@ impl ViewFormat {
     }
 }
 
-/// One page of the view as JSON, or all of it as something else.
+/// Responds with one page of the view as JSON, or with the whole view in another format.
 async fn read_view(
     app: &App,
     ctx: &RequestContext,
@@ -201,7 +202,8 @@ async fn read_view(
         budget: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
-    // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
+    // Compute the tag before reading the values. A tag older than its values only causes an extra fetch; a newer one
+    // would hide a change.
     let key = ViewKey {
         tag: view_etag(app, &query)?,
         cursor: (representation == ViewRepresentation::Json)
@@ -210,14 +212,15 @@ async fn read_view(
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
     };
     let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.tag);
-    // A later page is only worth keeping if it still fits the first, so its cursor is checked first.
+    // For later pages, first check below that the view still matches the first page.
     if first_page_revision.is_none() && is_not_modified {
         return Ok(with_view_headers(reply::not_modified(), &key, read_point));
     }
     let cached = if let Some(cached) = app.views.get(&key) {
         cached
     } else {
-        // A publish wakes every watcher at once. Those who wait for the one that renders must not use up the node's places.
+        // A publish wakes all watchers at once. Those waiting for the shared render must not use up the concurrency
+        // slots.
         let rendering = app.views.get_or_render(&key, load(app, ctx, query, key.accepts_gzip));
         Box::pin(ctx.without_slot(rendering)).await?
     };
@@ -242,7 +245,7 @@ async fn read_view(
     Ok(with_view_headers(response, &key, read_point))
 }
 
-/// A page of a view, or all of it.
+/// Identifies a page of a view, or the whole view.
 struct ViewQuery {
     namespace: NamespacePath,
     format: ViewFormat,
@@ -250,7 +253,7 @@ struct ViewQuery {
     budget: PageBudget,
 }
 
-/// Reads and renders what is not cached.
+/// Reads and renders a view after a cache miss.
 async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool) -> Result<RenderedView, Problem> {
     let (form, limit) = (query.format, query.budget.items);
     let deprecating = app.deprecation_schemas(&query.namespace);
@@ -282,7 +285,8 @@ async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool)
     rendered.await?
 }
 
-/// The key that a page begins after, and the revision of the first page. Cursors from version 0.1 have no revision.
+/// Parses the cursor into the key to resume after and the first page's revision. Cursors from version 0.1 have no
+/// revision.
 fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
@@ -294,7 +298,7 @@ fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>)
     ))
 }
 
-/// The entity tag of a page of the view, or of all of it: another one as soon as anything in it may be another.
+/// Computes an entity tag that changes whenever the response may have changed.
 fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let (namespace, limit) = (&query.namespace, query.budget.items);
     let state = app.reader.state();
@@ -312,7 +316,7 @@ fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
 }
 
 fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: ReadPoint) -> Response<Body> {
-    // Only one encoding may have the strong tag. `If-None-Match` takes either.
+    // Only one encoding may use the strong tag. `If-None-Match` accepts either.
     let tag = negotiate::etag(&key.tag);
     reply::set_etag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
     response
@@ -322,7 +326,7 @@ fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: Re
     response
 }
 
-/// The versions of a page, and the last key if more are left.
+/// Reads the versions of one page, and returns the last key if more remain.
 fn collect(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
     let (mut versions, mut budget) = (Vec::new(), query.budget);
     let layers = layers(view, &query.namespace);
@@ -362,7 +366,7 @@ fn render(
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), form.dialect);
             match file.omitted.first() {
-                // A reader that did not ask for a partial file must not start with a variable missing.
+                // Unless the client asked for a partial file, it must not start with a variable missing.
                 Some(error) if !form.is_partial => Err(error.problem()),
                 Some(_) | None => Ok(file.output.into_bytes()),
             }

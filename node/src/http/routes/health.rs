@@ -1,4 +1,4 @@
-//! Probes, metrics, and the description of the interface.
+//! Liveness and readiness probes, metrics, and the `OpenAPI` document.
 
 use std::time::Duration;
 
@@ -16,17 +16,17 @@ use crate::http::response::reply;
 use crate::raft::status::{is_lagging_on_stalled_disk, not_ready_reason};
 use crate::telemetry::metrics::CONTENT_TYPE;
 
-/// How long the quorum variant waits; probes have short timeouts.
+/// Timeout of the quorum check for `level=linearizable`; short, because probes time out quickly.
 const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
-/// The process answers, so it lives.
+/// The liveness probe, which succeeds whenever the process can respond.
 pub fn alive() -> Result<Response<Body>, Problem> {
     health_response(StatusCode::OK, "ok", None)
 }
 
-/// Whether this node should be sent requests.
+/// The readiness probe: whether this node should receive requests.
 pub async fn ready(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let with_quorum = match ctx.parameter("level") {
         None | Some("local") => false,
@@ -65,7 +65,7 @@ fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Resu
     Ok(response)
 }
 
-/// Metrics for Prometheus.
+/// Returns the metrics in Prometheus format.
 pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
     match app.metrics.expose(app) {
         Ok(text) => {
@@ -79,7 +79,7 @@ pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
     }
 }
 
-/// The committed description of the public interface.
+/// Serves the checked-in `OpenAPI` document.
 pub fn openapi() -> Response<Body> {
     let mut response = Response::new(Body::from(OPENAPI_JSON));
     response.headers_mut().insert(http::header::CONTENT_TYPE, reply::JSON);

@@ -1,4 +1,4 @@
-//! The versions of a key, and what changed between two of them. Neither shows the value of a sensitive version.
+//! Serves a key's version history, and diffs between two versions. Neither reveals the value of a sensitive version.
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
@@ -22,7 +22,7 @@ use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/history";
 
-/// The versions of a key, or of `KEY:diff` the difference of two.
+/// Lists a key's versions or, for `KEY:diff`, compares two of them.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (key, is_diff) = match target::suffixed_key(path, target::DIFF)? {
@@ -84,16 +84,16 @@ fn versions(
     Ok(Some((entry, page)))
 }
 
-/// One side of a comparison: a version, or nothing at all.
+/// One side of a comparison; `None` stands for version 0, before the key existed.
 type Side = Option<Version>;
 
-/// What a comparison found.
+/// The result of loading the versions to compare.
 enum SidesLookup {
-    /// Both sides.
+    /// The versions before and after.
     Sides(Box<(Side, Side)>),
-    /// There never was such a key.
+    /// The key has never existed.
     NoKey,
-    /// A version that is asked for is not there.
+    /// The version number in the named parameter does not exist.
     NoVersion(&'static str, u64),
 }
 
@@ -137,7 +137,7 @@ async fn compare(
     )
 }
 
-/// What changed from one version to another. Of sensitive ones only whether something did.
+/// Diffs two versions. If either is sensitive, shows only whether the value changed.
 fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView {
     let masked = before.is_some_and(is_hidden) || after.is_some_and(is_hidden);
     let before = before.and_then(|version| version.value.as_ref());
@@ -145,7 +145,8 @@ fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView 
     DiffView::of(diff(before, after, masked), masked)
 }
 
-/// By default the live version, of a deleted key the last one, and the one before that.
+/// Loads both sides. `to` defaults to the live version, or the last one of a deleted key; `from` to the version before
+/// it.
 fn load_sides(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,

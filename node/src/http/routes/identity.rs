@@ -1,5 +1,5 @@
-//! What can authenticate a person: read and changed by the admins of `/`. A change becomes a publish request, which
-//! another of them approves.
+//! Lets root admins read and change the cluster's identity settings, which define how users authenticate. A change
+//! becomes a publish request that another root admin must approve.
 
 use axum::body::Body;
 use confman_api::problem::Problem;
@@ -16,14 +16,14 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
 
-/// What is in force.
+/// Returns the current identity settings.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, (Action::Govern, &NamespacePath::root())).await?;
     let cluster = app.reader.state().cluster().ok_or_else(not_found)?;
     reply::json_with_freshness(read_point, &cluster.identity)
 }
 
-/// 200 if it was in force already, 202 with the request that others decide.
+/// Returns 200 if the settings are already in effect, or 202 with the request that awaits approval.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
     body::expect_json(ctx.headers())?;

@@ -1,4 +1,5 @@
-//! The courier's routes: bodies become commands, outcomes become answers, and nothing is decided here.
+//! The operator's API on the internal port. Handlers only convert request bodies to commands and outcomes to responses;
+//! the state machine makes all decisions.
 
 use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
@@ -35,7 +36,7 @@ use crate::tasks::backup::TakeBackupError;
 
 const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 
-/// How this node sees the cluster.
+/// Returns this node's view of the cluster.
 pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
@@ -53,19 +54,19 @@ pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<R
     outcome_response(app.bootstrap.initialise(command, origin).await?)
 }
 
-/// Adds or removes one member, as the object of the cluster wants it.
+/// Adds or removes one member to match the `ConfmanCluster`.
 pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let change: MembershipBody = body::read_request(ctx, body).await?;
     admin::change_members(app, change, &Principal::operator()).await
 }
 
-/// Hands the leadership over, before the pod of the leader is replaced.
+/// Transfers leadership before the leader's pod is replaced.
 pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let transfer: TransferBody = body::read_request(ctx, body).await?;
     admin::request_leader_transfer(app, transfer, &Principal::operator()).await
 }
 
-/// Begins to take a backup. The status of this node tells how that ended; one that is taken already is as good.
+/// Starts a backup in the background, unless one is already running. The node's status reports the result.
 pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
     let backups = app.backups.clone();
     tokio::spawn(async move {
@@ -77,35 +78,33 @@ pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
     status(app).await
 }
 
-/// Adds a stamp key.
 pub async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: RegisterStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RegisterStampKey(command), origin).await
 }
 
-/// Ends a stamp key early.
+/// Retires a stamp key before it expires.
 pub async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: RetireStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RetireStampKey(command), origin).await
 }
 
-/// Every stamp key.
 pub async fn stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
     items_response(keys.map_err(|error| storage_problem(&error))?)
 }
 
-/// Changes what governs the cluster as a whole.
+/// Changes the cluster-wide governance.
 pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: GovernCluster = body::read_json(ctx, body).await?;
     propose(app, Command::GovernCluster(command), origin).await
 }
 
-/// What governs the cluster as a whole.
+/// Returns the cluster-wide governance and any pending change to it.
 pub async fn cluster_status(app: &App) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let state = app.reader.state();
@@ -128,7 +127,7 @@ pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> R
     propose(app, Command::DeclareNamespace(command), origin).await
 }
 
-/// Every namespace; or the one at a path and those that an object has claimed, which is all that its controller asks about.
+/// Lists all namespaces or, if filtered, the one at path `namespace` plus those claimed by `object`.
 pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, object) = (ctx.parameter("namespace"), ctx.parameter("object"));
     let is_claimant = |claim: &Claim| {
@@ -145,7 +144,7 @@ pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body
     items_response(found.collect::<Vec<_>>())
 }
 
-/// Frees a claim.
+/// Releases a Kubernetes object's claim on a namespace.
 pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: ReleaseNamespace = body::read_json(ctx, body).await?;
@@ -159,7 +158,7 @@ pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     propose(app, Command::SubmitRequest(command), origin).await
 }
 
-/// One page of the publish requests in one state, by name.
+/// Lists one page of the publish requests in a given state, ordered by ID.
 pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
     let invalid_state = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
@@ -180,7 +179,7 @@ pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Respons
     })
 }
 
-/// Requests without an object are not the operator's business.
+/// Returns `None` for requests without a Kubernetes object, which the operator does not manage.
 fn object_reference(request: PublishRequest) -> Option<RequestReference> {
     let object = request.object?;
     Some(RequestReference {
@@ -190,7 +189,7 @@ fn object_reference(request: PublishRequest) -> Option<RequestReference> {
     })
 }
 
-/// One publish request as its reviewers see it. The courier learns what changes, and reads no value.
+/// Returns one publish request with its review details, but without values.
 pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let id = target::request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
     app.read_barrier().await?;
@@ -209,7 +208,7 @@ pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response
     reply::json(&view)
 }
 
-/// `{id}:review`, `{id}:withdraw` or `{id}:undo`.
+/// Handles `{id}:review`, `{id}:withdraw` and `{id}:undo`.
 pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let target = ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or("").to_owned();
@@ -245,7 +244,7 @@ pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Resu
     }
 }
 
-/// The decision is in the stamp: the person's word, not the courier's.
+/// Selects the command from the decision in the signed stamp, so that the user chooses it and not the operator.
 fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
     let Review::Stamped(signed) = &body.review else {
         let detail = "the operator only relays stamps and cannot act as a user";
@@ -289,10 +288,10 @@ fn outcome_response(result: WriteResult) -> Result<Response<Body>, Problem> {
     Ok(response)
 }
 
-/// A draft's value, say, is none of the courier's business.
+/// Removes values, such as one taken from a draft, which the operator may not see.
 fn redact_for_operator(request: &mut PublishRequest) {
     request.value = None;
-    // It names descendants, and operators of version 0.2 reject the field.
+    // This field names descendant namespaces, and operators of version 0.2 reject it.
     request.inheritance = None;
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;

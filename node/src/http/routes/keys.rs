@@ -1,4 +1,4 @@
-//! API keys of the cluster: issued, listed and revoked by the admins of what they are for.
+//! Issues, lists and revokes replicated API keys. A key is managed by the admins of the namespace that it is scoped to.
 
 use axum::body::Body;
 use confman_api::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
@@ -24,13 +24,13 @@ use crate::time::now;
 
 const PREFIX: &str = "/api/v1/keys/";
 
-/// Whose admins issue and revoke a key: those of its scope.
+/// Returns the namespace whose admins manage this key.
 fn scope_namespace(record: &ApiKeyRecord) -> NamespacePath {
     record.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }
 
-/// Issues a key and shows its text, once. A repeat with the same idempotency key finds the name taken: the text of the
-/// first one is known to nobody any more.
+/// Issues a key and returns its text, only this once. The text is not stored, so a retry with the same idempotency key
+/// cannot be replayed and finds the name taken.
 pub async fn issue(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let request_body: IssueKeyBody = body::peek_request(ctx, &bytes)?;
@@ -63,7 +63,7 @@ pub async fn issue(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// The text of a new key, and what the cluster keeps of it. Apply sets creator and time again, by its own clock.
+/// Generates a key's text and its stored record. The state machine overwrites the creator and creation time.
 fn generate_key(ctx: &RequestContext, request_body: IssueKeyBody) -> Result<(String, ApiKeyRecord), Problem> {
     let IssueKeyBody {
         name,
@@ -88,7 +88,7 @@ fn generate_key(ctx: &RequestContext, request_body: IssueKeyBody) -> Result<(Str
     Ok((text, record))
 }
 
-/// The keys whose admin the caller is, by name, those that have ended included.
+/// Lists the keys that the caller administers, by name, including expired and revoked ones.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
@@ -116,7 +116,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     listing::respond(ctx.headers(), read_point, Page::new(items.collect(), limit, next)).await
 }
 
-/// Ends a key at once.
+/// Revokes a key immediately.
 pub async fn revoke(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let name = ctx.path().strip_prefix(PREFIX).unwrap_or("");
     let record = find_key(app, name).await?;
@@ -140,7 +140,7 @@ async fn find_key(app: &App, name: &str) -> Result<ApiKeyRecord, Problem> {
     if let Some(record) = lookup()? {
         return Ok(record);
     }
-    // It may be newer than what this node has applied.
+    // The key may have been issued by an entry that this node has not applied yet.
     app.read_barrier().await?;
     lookup()?.ok_or_else(not_found)
 }

@@ -1,4 +1,5 @@
-//! Config namespaces: read by viewers, written by admins; what loosens one becomes a publish request.
+//! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
+//! publish request.
 
 mod subresource;
 
@@ -29,7 +30,7 @@ use crate::time::now;
 
 const PREFIX: &str = "/api/v1/namespaces";
 
-/// Namespace and part that a path names. `/api/v1/namespaces/:settings` is the root as a whole.
+/// Parses the path into a namespace and a subresource. `/api/v1/namespaces/:settings` is the whole root namespace.
 fn parse_path(ctx: &RequestContext) -> Result<(NamespacePath, Subresource), Problem> {
     let rest = target::strip_route_prefix(ctx.path(), PREFIX);
     let (path, subresource) = match rest.rsplit_once(':') {
@@ -39,7 +40,7 @@ fn parse_path(ctx: &RequestContext) -> Result<(NamespacePath, Subresource), Prob
     Ok((target::namespace(path)?, subresource))
 }
 
-/// The namespaces that the caller may read, by path.
+/// Lists the namespaces that the caller may read, ordered by path.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
@@ -74,7 +75,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     .await
 }
 
-/// One namespace, or a part of it.
+/// Returns a namespace or one of its subresources.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let actor = ctx.actor()?;
@@ -91,7 +92,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// Creates a namespace that the body names.
+/// Creates the namespace named in the body.
 pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let CreateNamespaceBody { path, settings } = body::peek_request(ctx, &bytes)?;
@@ -105,7 +106,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     Ok(response)
 }
 
-/// Creates or replaces a namespace, or a part of it.
+/// Creates or replaces a namespace, or replaces one of its subresources.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let expected = negotiate::expected_revision(ctx.headers())?;
@@ -119,11 +120,11 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         | Subresource::Workflow
         | Subresource::Freeze
         | Subresource::Webhooks => {
-            // The other parts stay as they are now, also where this node is behind.
+            // Catch up first, so that the other settings keep their latest values.
             app.read_barrier().await?;
             let current = app.reader.state().namespace(&path).ok_or_else(not_found)?;
             let settings = subresource::replace(subresource, &current.settings, &incoming.bytes)?;
-            // They must not have moved until this is written.
+            // Fail if the other settings change before this write is applied.
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
@@ -139,7 +140,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     write_response(app, result, StatusCode::OK).await
 }
 
-/// A schema that the caller may not read is not there. The rules say the same where it is bound.
+/// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
 fn check_may_read_schema(
     app: &App,
     ctx: &RequestContext,
@@ -186,12 +187,12 @@ async fn put(
     write::propose(app, incoming, command).await
 }
 
-/// `status` with the new revision, or 202 with the request that waits for others.
+/// Responds with `status` and the new revision, or with 202 if the change awaits approval.
 async fn write_response(app: &App, result: AcceptedWrite, status: StatusCode) -> Result<Response<Body>, Problem> {
     let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
         return write::pending_response(result);
     };
-    // The write has happened, so a node that lags answers all the same, from what it has.
+    // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
     let (validator, written) = (app.judge.clone(), path.clone());
     let warnings = app.read_blocking(move |view| {

@@ -19,7 +19,7 @@ use crate::http::{App, run_blocking};
 
 const FILE_NAME: &str = "fileName";
 
-// The documented limits are those of the parsers.
+// The documented limits must match the parsers' limits.
 const _: () = {
     assert!(limits::IMPORT_FILE.value == confman_formats::limits::FILE_BYTES);
     assert!(limits::IMPORT_DEPTH.value == confman_formats::limits::DEPTH);
@@ -27,7 +27,7 @@ const _: () = {
     assert!(limits::IMPORT_ALIASES.value == confman_formats::limits::ALIAS_BYTES);
 };
 
-/// Answers 200 also for a file that does not parse: its messages say why.
+/// Returns 200 even if the file does not parse; the messages in the response explain why.
 pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let mut options = Options::default();
     for (name, value) in ctx.query().iter().filter(|(name, _)| name != FILE_NAME) {
@@ -46,7 +46,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     });
     let permit = permit.await?;
     let parsed = run_blocking(move || {
-        // Held by the work, which goes on if the client leaves.
+        // The task holds the permit, because it keeps running if the client disconnects.
         let _permit = permit;
         let source = Source {
             name: &name,

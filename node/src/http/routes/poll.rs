@@ -1,4 +1,5 @@
-//! Long polling: a read that waits until what it is about has changed.
+//! Long polling: delays a read with `wait` and `index` until its target changes. The router calls this before the
+//! handler.
 
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ use crate::tasks::watch::{
     ChangeKinds, Filter, KeySelector, Listener, WatchScope, WatchStart, Watcher, WatcherEvent, parse_position,
 };
 
-/// How much longer than others a request may take because it waits for a change.
+/// Returns the extra time that the request timeout must allow for a long poll.
 pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
     let may_wait = route.query.iter().any(|parameter| parameter.name == "wait");
     if may_wait && uri.query().is_some_and(|query| query.contains("wait=")) {
@@ -35,8 +36,10 @@ pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
     }
 }
 
-/// Waits, if `call` asks for it. None once it is to be answered like any read: something has changed, or there is
-/// nothing to wait for. Otherwise the answer that nothing has. `waited` is how long that took.
+/// Waits for a change if the request asks for it, and stores the time spent in `waited`.
+///
+/// Returns `None` if the handler should run, because something changed or there is nothing to wait for. Returns a 304
+/// if nothing changed in time.
 pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Result<Option<Response<Body>>, Problem> {
     let index = ctx.parameter("index");
     let (wait, index) = match (ctx.wait()?, index) {
@@ -55,7 +58,7 @@ pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Res
             ));
         }
     };
-    // Requests that do not wait carry no room for it, and one that does takes no place from those who work.
+    // Boxed to keep other requests' futures small. The wait holds no concurrency slot.
     let began = Instant::now();
     let changed = ctx.without_slot(Box::pin(wait_after(app, ctx, wait, index))).await;
     *waited = began.elapsed();
@@ -97,8 +100,8 @@ async fn wait_after(
     }
 }
 
-/// Waits until something that a namespace sees may have changed after `asked`, be it inherited. Only the namespaces that it inherits
-/// from count, so whoever may read the view learns of no other.
+/// Waits until the effective view may have changed since `after`. Only the namespaces that it inherits from count, so a
+/// reader learns nothing about others.
 async fn wait_for_view_change(
     app: &App,
     ctx: &RequestContext,
@@ -115,7 +118,7 @@ async fn wait_for_view_change(
     };
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
     loop {
-        // What is applied later may not be in the revision.
+        // Read the index first, because entries applied later may be missing from the revision.
         let applied = app.reader.state().applied().map_or(0, |applied| applied.index);
         let revision = effective::current_revision(app, &namespace)?;
         if revision > position.index || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace) {
@@ -128,7 +131,7 @@ async fn wait_for_view_change(
     }
 }
 
-/// What `look` finds that the path names. The role may be newer than what this node has applied.
+/// Runs `resolve`, and on a miss catches up and retries, in case the caller's role was only just granted.
 async fn resolve_or_catch_up<T>(
     app: &App,
     resolve: impl Fn() -> Result<Option<T>, Problem>,
@@ -154,11 +157,10 @@ fn watch_selection(ctx: &RequestContext, target: PollTarget, recursive: bool) ->
     (interest, Filter { kinds, keys })
 }
 
-/// What waiting came to.
 enum WaitOutcome {
-    /// The read has something to say: a change, or that it may not be read any more.
+    /// Something changed, or the caller lost access; the handler should run.
     Changed,
-    /// Nothing will change here.
+    /// The watch was closed without a change.
     Closed,
 }
 
@@ -179,8 +181,8 @@ async fn wait_for_change(app: &App, ctx: &RequestContext, watcher: &mut Watcher)
     }
 }
 
-/// Nothing has changed up to `index`, which this answer names: the client goes on from there, so it must not be one that nobody has
-/// looked at yet.
+/// Builds the 304 that reports no change up to `index`. The client resumes from there, so `index` must not be past the
+/// entries that were actually checked.
 async fn unchanged_response(app: &App, index: u64) -> Result<Response<Body>, Problem> {
     let read_point = app.reader.wait_for(Consistency::Stale).await;
     let read_point = ReadPoint {

@@ -1,4 +1,4 @@
-//! What the operator reads of a namespace: how it stands, and its published values as the files of a `ConfigMap`.
+//! Serves the operator a namespace's status, and its published values rendered as the files of a `ConfigMap`.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ use crate::raft::validate::{ValidationError, layout};
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 
-/// The published values of a namespace that is projected.
+/// Returns the published values of a namespace that has a projection, in a linearizable read.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = namespace_parameter(ctx)?;
     let format = ctx.parameter("format").and_then(ProjectionFormat::parse);
@@ -75,7 +75,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     })
 }
 
-/// How a namespace stands.
+/// Returns the data for a namespace's status: counts, pending governance, webhooks, freezes and schema violations.
 pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
     app.read_barrier().await?;
@@ -114,7 +114,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         next_freeze,
         violations: match violations {
             Ok(violations) => violations,
-            // Too much to look at.
+            // Too expensive to validate.
             Err(ValidationError::Refused(_)) => None,
             Err(error @ (ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong)) => {
                 return Err(storage_problem(&error));
@@ -123,7 +123,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     })
 }
 
-/// Whether the object of `path` is in a Kubernetes namespace that may not declare it any more.
+/// Whether the object that claims `path` is in a Kubernetes namespace that is no longer allowed to declare it.
 fn is_undelegated(state: &StateReader, path: &NamespacePath) -> bool {
     let (cluster, namespace) = (state.cluster(), state.namespace(path));
     let claim = namespace.as_ref().and_then(|found| found.claim.as_ref());
@@ -145,7 +145,7 @@ fn failing_webhooks(state: &StateReader, path: &NamespacePath) -> Result<Vec<Fai
     Ok(reports.collect())
 }
 
-/// What an object has asked for last, where others still decide about it.
+/// Returns an object's last governance request, if it is still open.
 pub(super) fn pending_governance(
     state: &StateReader,
     last: Option<&RequestId>,
@@ -174,8 +174,8 @@ pub(super) fn namespace_parameter(ctx: &RequestContext) -> Result<NamespacePath,
     target::namespace(ctx.parameter("namespace").unwrap_or_default())
 }
 
-/// The operator reads published values of those namespaces only that name it as a reader themselves. Whoever governs one
-/// agrees to that by stamping an object with projections; no role of an ancestor counts.
+/// Requires that the namespace itself lists the operator as a viewer; inherited roles do not count. Its admins grant
+/// that by stamping an object that has projections.
 pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
     let namespace = state.namespace(path);
     let readers = namespace
@@ -188,7 +188,7 @@ pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Resu
     Err(Problem::new(ProblemType::Forbidden, detail))
 }
 
-/// The files of `versions`, without what the schemas hide now or did when it was published.
+/// Renders `versions` as files, withholding values that are secret now or were when they were published.
 fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat) -> Result<Projection, Problem> {
     let total = versions.len();
     let is_public = |version: &Version| {
@@ -253,7 +253,7 @@ fn omitted_key(error: &RenderError) -> OmittedKey {
     }
 }
 
-/// One JSON object with a line for each key.
+/// Renders a JSON object with one line per key.
 fn json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     let lines: Vec<_> = values
         .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))

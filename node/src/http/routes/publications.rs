@@ -1,4 +1,5 @@
-//! Which log entries changed what a projection shows, so that the operator knows whose change it is rolling out.
+//! Lists the log entries that changed a projection's values, so that the operator knows which request it is rolling
+//! out.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -24,10 +25,10 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 
-/// Versions of one key that are read, the newest first. Whatever is older was replaced long ago.
+/// Maximum versions read per key, newest first. Older ones were replaced long ago.
 const MAX_VERSIONS: usize = 64;
 
-/// The publications in a range of the log, oldest first.
+/// Lists the publications in a range of log indexes, oldest first.
 pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let index = |name| {
         let index = ctx.parameter(name).and_then(|text| text.parse::<u64>().ok());
@@ -106,7 +107,7 @@ fn publications(
     Ok(found.into_values().collect())
 }
 
-/// True if the view shows another namespace's value of `key`, whatever the one at `layer` holds.
+/// Returns `true` if another namespace's value of `key` takes precedence over any value at index `layer`.
 fn is_overridden(
     view: &SnapshotView<'_>,
     (layers, layer): (&[NamespacePath], usize),

@@ -1,4 +1,4 @@
-//! Publish requests: read, listed, opened and decided.
+//! The handlers for publish requests, and the request views that they share.
 
 pub mod decide;
 mod denials;
@@ -30,7 +30,7 @@ use crate::http::response::reply;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
-/// One request, for whoever may read the namespace it is for.
+/// Returns one request to a caller who may read its namespace.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let id = target::request_id(ctx.path().strip_prefix(PREFIX).unwrap_or(""))?;
     let (state, actor) = (app.reader.state(), ctx.actor()?);
@@ -58,7 +58,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     };
     let state = request.state;
     let mut view = view_with_review(app, request, Some(actor)).await?;
-    // It may have been decided in between.
+    // The request may have been decided since the denials were computed.
     if let Some(review) = view
         .review
         .as_mut()
@@ -69,7 +69,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     reply::json_with_freshness(read_point, &view)
 }
 
-/// A request with what reviewers need to know of it, for whoever may see that; its impact as far as `caller` may.
+/// Builds a request's view with its review details. Other namespaces appear only if `caller` may read them.
 pub(super) async fn view_with_review(
     app: &App,
     found: PublishRequest,
@@ -78,7 +78,7 @@ pub(super) async fn view_with_review(
     let (caller, validator) = (caller.cloned(), app.judge.clone());
     let (review, warnings, request) = app
         .read_blocking(move |view| {
-            // What else is shown is of this moment, so the request must be, too.
+            // Reload the request, so that it comes from the same snapshot as the rest of the view.
             let request = view.request(&found.id)?.unwrap_or(found);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             if request.state.is_final() {
@@ -115,7 +115,8 @@ pub(super) async fn view_with_review(
     })
 }
 
-/// The answer to a write that made or changed `request` at log index `index`: with its warnings, if it is still open.
+/// Builds the view returned by the write that created or changed `request` at log `index`, with warnings if it is still
+/// open.
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
@@ -125,7 +126,7 @@ pub(super) async fn view_after_write(
     if request.state.is_final() || request.spec().is_none() {
         return request_view(request);
     }
-    // The write has happened, so a node that lags answers all the same, from what it has.
+    // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
     let (caller, validator) = (ctx.actor()?.clone(), app.judge.clone());
     let found = app.read_blocking(move |view| {
@@ -139,12 +140,13 @@ pub(super) async fn view_after_write(
     })
 }
 
-/// Without a `caller` no namespace below is named: the operator shows the answer to whoever may read an object.
+/// Always `false` without a `caller`, because the operator shows the response to anyone who can read the Kubernetes
+/// object.
 fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path: &NamespacePath) -> bool {
     caller.is_some_and(|caller| is_allowed(view.namespaces(), caller, Action::ReadPublished, path))
 }
 
-/// A request as readers see it.
+/// Converts a request to its API form, without review details.
 fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
     let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
     PublishRequestView::of(request).ok_or_else(corrupt)

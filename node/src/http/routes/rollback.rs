@@ -1,4 +1,4 @@
-//! Goes back to an earlier version of a key.
+//! Rolls a key back to an earlier version.
 
 use axum::body::Body;
 use confman_api::problem::Problem;
@@ -18,7 +18,7 @@ use crate::http::extract::context::RequestContext;
 
 const PREFIX: &str = "/api/v1/rollback";
 
-/// The key is in the path.
+/// Rolls back the key named in the path.
 pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let incoming = write::begin(app, ctx, body, Action::Rollback, &target.namespace).await?;
@@ -27,7 +27,7 @@ pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Re
     propose(app, ctx, incoming, target, rollback).await
 }
 
-/// The key is in the body.
+/// Rolls back the key named in the body.
 pub async fn roll_back_named(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let NamedRollbackBody {
@@ -41,7 +41,7 @@ pub async fn roll_back_named(app: &App, ctx: &RequestContext, body: Body) -> Res
     propose(app, ctx, incoming, KeyTarget { namespace, key }, rollback).await
 }
 
-/// 200 with the new version, or 202 with the request that waits for others.
+/// Proposes the rollback. Returns 200 with the new version, or 202 with a request that awaits approval.
 async fn propose(
     app: &App,
     ctx: &RequestContext,

@@ -1,4 +1,4 @@
-//! Stored schemas: each revision is immutable, and nothing holds by one until a namespace binds it.
+//! Reads and stores schemas. Each revision is immutable, and has no effect until a namespace binds it.
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
@@ -22,7 +22,7 @@ use crate::http::response::{negotiate, reply};
 
 const PREFIX: &str = "/api/v1/schemas";
 
-/// One revision of a schema; the last one unless another is named.
+/// Returns one revision of a schema, by default the latest.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {
@@ -52,7 +52,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// Stores the next revision; the same text again is the same revision.
+/// Stores a new revision. Storing the same text again returns the same revision.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(ctx.headers())?;
@@ -76,7 +76,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// The entity tag of a revision.
+/// Sets the `ETag` to a revision number.
 pub fn set_revision_etag(response: &mut Response<Body>, revision: u64) {
     reply::set_etag(response, format!("\"{revision}\""));
 }

@@ -24,29 +24,29 @@ use crate::http::response::reply;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 
-/// A namespace that the application reads.
+/// A namespace that supplies properties to the application.
 struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,
     is_readable: bool,
-    /// It has `inherit: false`.
+    /// Whether the namespace has `inherit: false`.
     is_isolated: bool,
 }
 
-/// A live key as it is stored.
+/// A live key, with its value still encrypted.
 struct StoredKey {
     version: Version,
     is_final: bool,
     is_visible: bool,
 }
 
-/// The rows of each place, and their revision.
+/// The keys of each source namespace, and the highest revision among them.
 struct SourceContents {
     sources: Vec<(SourceNamespace, Vec<StoredKey>)>,
     revision: u64,
 }
 
-/// The environment of an application. Every version of the protocol takes this JSON, so `Accept` is not looked at.
+/// Returns an application's environment. `Accept` is ignored, because this JSON suits every version of the protocol.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = ctx.path().strip_prefix("/spring/").ok_or_else(not_found)?;
     let target = SpringTarget::parse(path, ctx.route.id == RouteId::SpringLabelled)?;
@@ -67,7 +67,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// The namespaces of the profiles, then of the applications, then their ancestors: highest precedence first.
+/// Returns the namespaces of the profiles, then of the applications, then their ancestors: highest precedence first.
 fn source_namespaces(
     namespaces: &Namespaces,
     actor: &AuthenticatedCaller,
@@ -88,7 +88,8 @@ fn source_namespaces(
             );
             return Err(Problem::new(ProblemType::NotFound, detail).field("application"));
         }
-        // Not 404, and not left out: the application would start with the configuration of another environment.
+        // Fail with 403: after a 404 or an omitted profile, the application would start with another environment's
+        // configuration.
         if let Some(unreadable) = views.iter().find(|view| !is_readable(view)) {
             let detail =
                 format!("the caller may not read {unreadable}; grant the viewer role there, or drop the profile");
@@ -115,9 +116,9 @@ fn source_namespaces(
     Ok(all.map(source).collect())
 }
 
-/// The own keys of each place; none if they are more than a view may have.
+/// Reads the own keys of each source. Returns `None` if together they exceed the limits of a view.
 fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
-    // What the caller sees of the places above those that they may read.
+    // The effective views through which the caller inherits keys from sources that they may not read directly.
     let readable = sources.iter().filter(|source| source.is_readable);
     let mut views: Vec<_> = readable.map(|it| layers(view.namespaces(), &it.namespace)).collect();
     let is_unreadable = |path: &NamespacePath| sources.iter().any(|it| !it.is_readable && it.namespace == *path);
@@ -152,7 +153,7 @@ fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Resul
     Ok(Some(contents))
 }
 
-/// Whether one of the effective `views` shows `version`.
+/// Whether `version` is the effective value in one of `views`.
 fn is_effective_in_any(
     view: &SnapshotView<'_>,
     views: &[Vec<NamespacePath>],

@@ -1,5 +1,5 @@
-//! The keys of the admission service: read by the admins of `/`, and added by two of them where no key is left that could
-//! vouch for the next.
+//! Lets root admins list the admission service's stamp keys, and add one when no trusted key is left to vouch for it.
+//! Adding a key takes two root admins.
 
 use axum::body::Body;
 use confman_api::cluster::StampKeysView;
@@ -17,7 +17,7 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::listing;
 
-/// Every key.
+/// Lists all stamp keys.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, (Action::Govern, &NamespacePath::root())).await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
@@ -25,7 +25,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     listing::respond(ctx.headers(), read_point, StampKeysView { items: keys }).await
 }
 
-/// 200 if the very key is there already, 202 with the request that another admin decides.
+/// Returns 200 if the same key is already registered, or 202 with a request that another root admin must approve.
 pub async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
     body::expect_json(ctx.headers())?;

@@ -17,11 +17,11 @@ pub(in crate::http) const PATTERNS: [&str; 6] = [
     "/api/admin/{*path}",
 ];
 
-/// For a person whose client does not follow redirects.
+/// The response body, for users whose client does not follow redirects.
 const HINT: &str = "This route is under /api/v1. Use the path in the Location header.\n";
 
-/// 308, which keeps method and body. `Location` always begins with `/api/v1/`, so it cannot name another host. The rest
-/// is copied without decoding.
+/// Responds with 308, which preserves the method and body. `Location` always begins with `/api/v1/`, so it cannot name
+/// another host. The rest of the URI is copied without decoding.
 pub(in crate::http) fn redirect(uri: &Uri) -> Result<Response<Body>, Problem> {
     let rest = uri.path_and_query().and_then(|it| it.as_str().strip_prefix("/api/"));
     let location = rest.and_then(|rest| HeaderValue::try_from(format!("/api/v1/{rest}")).ok());

@@ -1,4 +1,4 @@
-//! Streams of changes as server-sent events.
+//! The watch endpoints, which stream changes from the node's `Feed` as server-sent events.
 
 mod stream;
 
@@ -25,10 +25,10 @@ use crate::tasks::watch::{
 
 const PREFIX: &str = "/api/v1/watch";
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
-/// Asks proxies to pass each event on at once (nginx, and what imitates it).
+/// Tells nginx and compatible proxies not to buffer the stream.
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
-/// Opens a stream, for whoever may read the namespace.
+/// Opens an event stream for a namespace that the caller may read.
 pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;
@@ -52,7 +52,7 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     ))
 }
 
-/// Opens a stream of everything for the operator: what it mirrors must not wait for it to ask. It sees no value.
+/// Opens the operator's stream of all events, so that it can update statuses without polling. Carries no values.
 pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let interest = WatchScope {
         namespace: NamespacePath::root(),
@@ -78,14 +78,14 @@ fn stream_response(ctx: &RequestContext, stream: EventStream) -> Response<Body> 
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(ACCEL_BUFFERING, HeaderValue::from_static("no"));
     if ctx.release_connection_slot() {
-        // It has no place for another request after this one.
+        // The connection gave up its slot, so it cannot serve another request.
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
         return response;
     }
     let parked = ctx.park_connection();
     response.map(|body| {
         Body::new(body.map_frame(move |frame| {
-            // Dropped with the body.
+            // Keeps the guard alive until the body is dropped.
             let _parked = &parked;
             frame
         }))
@@ -100,7 +100,7 @@ fn parse_kinds(ctx: &RequestContext) -> Result<ChangeKinds, Problem> {
     ChangeKinds::parse(text).ok_or_else(|| bad_parameter("types", "must be a list of known types").limit(allowed))
 }
 
-/// The position that the stream is to go on after.
+/// Parses the position to resume after, from `Last-Event-ID` or the `from` parameter.
 fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Problem> {
     let form = "INDEX or INDEX.SEQ";
     if let Some(id) = ctx.headers().get(LAST_EVENT_ID).filter(|id| !id.is_empty()) {
@@ -120,7 +120,8 @@ fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Proble
     parse_position(text).map(Some).ok_or_else(problem)
 }
 
-/// What may not be read does not exist. The role may be newer than what this node has applied.
+/// Returns 404 unless the caller may read `namespace`. Catches up before failing, in case the role was only just
+/// granted.
 async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<(), Problem> {
     let actor = ctx.actor()?;
     let readable = || {
@@ -138,7 +139,7 @@ async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePa
     Err(Problem::new(ProblemType::NotFound, detail))
 }
 
-/// A place among those who watch.
+/// Takes a watch permit, or fails if the node or the principal is at its watch limit.
 pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPermit, Problem> {
     let (permit, limits) = (app.feed.try_acquire_permit(principal), app.feed.limits());
     permit.map_err(|exceeded| match exceeded {
@@ -154,8 +155,8 @@ pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPe
     })
 }
 
-/// Where the watch begins. A position ahead of this node may come from one that is less behind; only after this one has
-/// caught up is it known to be of another log.
+/// Determines where a watch starts. A position ahead of this node may come from a more up-to-date one, so catch up
+/// before concluding that it belongs to a different log.
 pub(super) async fn resolve_start(app: &App, resume_after: Option<AuditPosition>) -> Result<WatchStart, Problem> {
     let applied = app.reader.state().applied().map_or(0, |position| position.index);
     if resume_after.is_some_and(|resume_after| resume_after.index > applied) {

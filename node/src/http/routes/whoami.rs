@@ -1,4 +1,4 @@
-//! Who the caller is.
+//! Describes the authenticated caller.
 
 use axum::body::Body;
 use confman_api::limits;
@@ -14,7 +14,7 @@ use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::response::reply;
 
-/// The person, how they logged in, until when, and their strongest role in each namespace.
+/// Returns the caller's identity, credential, expiry and strongest role in each namespace.
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.actor()?;
     let namespaces = app.reader.state().namespaces();

@@ -1,4 +1,9 @@
-//! What every writing route does: look whether the caller may at all, read the body, propose, and say what came of it.
+//! The steps that all write handlers share; the start of the write path.
+//!
+//! 1. `begin` authorizes the caller against local state, and reads the body and idempotency key.
+//! 2. The handler builds a `Command`.
+//! 3. `propose` passes it to the `Proposer`, and waits until it is applied or rejected.
+//! 4. The `*_response` functions return the outcome with its log index.
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -35,18 +40,18 @@ use crate::time::now;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// A write whose caller may try it.
+/// A write request that passed the local authorization check, with its body read.
 #[derive(Clone)]
 pub struct IncomingWrite {
-    /// Who, with the address of the connection.
+    /// The caller's login and client address.
     pub actor: Actor,
-    /// The body, bounded.
+    /// The size-limited body, converted to UTF-8 if it is text.
     pub bytes: Bytes,
     origin: WriteOrigin,
 }
 
 impl IncomingWrite {
-    /// Forgets the idempotency key: what the first call was answered is not kept, so a repeat is another call.
+    /// Drops the idempotency key, so that the result is not stored and a retry counts as a new request.
     #[must_use]
     pub fn without_idempotency(mut self) -> Self {
         self.origin.idempotency = None;
@@ -54,16 +59,17 @@ impl IncomingWrite {
     }
 }
 
-/// An accepted command.
+/// A command that the state machine applied without rejecting it.
 pub struct AcceptedWrite {
-    /// What came of it.
+    /// The change that the command made.
     pub outcome: Outcome,
-    /// Log index of its entry.
+    /// The log index of the command's entry.
     pub index: u64,
 }
 
-/// Lets in who may do `action` in `namespace` by what this node knows, and reads the body. What the caller may not even
-/// read does not exist. The rules decide again in the log.
+/// Checks that the caller may perform `action` in `namespace`, then reads the body and idempotency key.
+///
+/// This check uses local state and rejects early; the state machine authorizes the command again when it is applied.
 pub async fn begin(
     app: &App,
     ctx: &RequestContext,
@@ -74,7 +80,7 @@ pub async fn begin(
     let (caller, actor) = (ctx.actor()?, ctx.actor_with_address()?);
     let check = || authorize(&app.reader.state().namespaces(), caller, (action, namespace));
     if check().is_err() {
-        // The role may be newer than what this node has applied.
+        // The role may have been granted by an entry that this node has not applied yet.
         app.read_barrier().await?;
         if let Err(rejection) = check() {
             return begin_replay(app, ctx, body, actor).await?.ok_or(rejection);
@@ -91,7 +97,8 @@ pub async fn begin(
     Ok(IncomingWrite { actor, bytes, origin })
 }
 
-/// The write, if it repeats an accepted one: that may have removed the caller's role. The log only replays its answer.
+/// Lets an unauthorized request through if it repeats an accepted write, which may itself have removed the caller's
+/// role. The state machine then only replays the stored result.
 async fn begin_replay(
     app: &App,
     ctx: &RequestContext,
@@ -115,7 +122,7 @@ async fn begin_replay(
     Ok((is_same && now() <= record.ends_at).then_some(IncomingWrite { actor, bytes, origin }))
 }
 
-/// As fresh as a read wants it, once the caller may do `action` in `namespace` there.
+/// Waits for the requested read consistency, then checks `permission` against that state.
 pub async fn authorize_read(
     app: &App,
     ctx: &RequestContext,
@@ -130,8 +137,8 @@ pub async fn authorize_read(
     Ok(read_point)
 }
 
-/// That the caller may do `action` in `namespace`, by their roles and by what their credential is for; what they may not
-/// even read is not there.
+/// Checks that the caller's roles and credential scope allow `action` in `namespace`. Returns 404 rather than 403 if
+/// they may not even read it.
 pub fn authorize(
     namespaces: &Namespaces,
     caller: &AuthenticatedCaller,
@@ -150,6 +157,7 @@ pub fn authorize(
     }))
 }
 
+/// Hashes the `Idempotency-Key` header, if present, and fingerprints the request that it identifies.
 fn parse_idempotency(ctx: &RequestContext, actor: &Actor, bytes: &[u8]) -> Result<Option<Idempotency>, Problem> {
     let mut values = ctx.headers().get_all(IDEMPOTENCY_KEY).iter();
     let Some(value) = values.next() else {
@@ -173,7 +181,7 @@ fn parse_idempotency(ctx: &RequestContext, actor: &Actor, bytes: &[u8]) -> Resul
     }))
 }
 
-/// Proposes `command` and waits for the verdict.
+/// Proposes `command` and waits until it is applied. A rejection or proposal failure becomes an HTTP problem.
 pub async fn propose(app: &App, incoming: IncomingWrite, command: Command) -> Result<AcceptedWrite, Problem> {
     let permitted = incoming.origin.credential.check_permits(&command);
     permitted.map_err(|error| Problem::new(ProblemType::Forbidden, error.to_string()))?;
@@ -185,7 +193,7 @@ pub async fn propose(app: &App, incoming: IncomingWrite, command: Command) -> Re
     })
 }
 
-/// The answer where the change waits for other people.
+/// Builds the 202 response for a governance change that awaits approval.
 pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem> {
     let Outcome::GovernancePending { path, request_id } = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
@@ -197,8 +205,8 @@ pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem
     json_response(StatusCode::ACCEPTED, &view, result.index)
 }
 
-/// The warnings about what a direct write of `target` means for descendants. Call it before the write, whose `value` is loaded only
-/// if there can be any.
+/// Computes warnings about how a direct write of `target` affects descendant namespaces. Call it before the write.
+/// `value` is only loaded if a warning is possible.
 pub(super) async fn warnings(
     app: &App,
     ctx: &RequestContext,
@@ -214,7 +222,7 @@ pub(super) async fn warnings(
     app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
         let edit = Edit::value(&target.key, value.as_ref());
-        // The write itself reports whatever keeps this from being validated.
+        // Ignore validation errors here; the write itself reports them.
         Ok(validator
             .write_warnings(view, &target.namespace, &edit, &may_read)
             .unwrap_or_default())
@@ -222,7 +230,7 @@ pub(super) async fn warnings(
     .await
 }
 
-/// What a command made of the key in `target`.
+/// Builds the response body for a direct write from its outcome.
 pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
     let KeyTarget { namespace, key } = target;
     let Outcome::EntryWritten {
@@ -243,7 +251,7 @@ pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView,
     })
 }
 
-/// An answer with the log index of the write.
+/// Builds a JSON response with the write's log index in `Confman-Index`.
 pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(body)?;
     *response.status_mut() = status;
@@ -251,7 +259,7 @@ pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> R
     Ok(response)
 }
 
-/// An answer without a body, with the log index of the write.
+/// Builds a 204 response with the write's log index in `Confman-Index`.
 pub fn empty_response(index: u64) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;

@@ -1,4 +1,4 @@
-//! The connections of a port: which have a place among them, and which are in use.
+//! Enforces a port's connection limit, and tracks the requests and watches in flight on each connection.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -18,9 +18,9 @@ use crate::shares::{Quota, Share, Shares};
 /// How many connections a port keeps open, besides those that carry watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// In all.
+    /// Across all clients.
     pub total: usize,
-    /// For one address that is not a proxy; by default as many as it leaves free.
+    /// For one address that is not a proxy. By default, an address may hold as many slots as remain free.
     pub per_address: Option<usize>,
 }
 
@@ -33,7 +33,7 @@ impl Default for ConnectionLimits {
     }
 }
 
-/// The places of a port. Cheap to clone.
+/// The connection slots of one port. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct ConnectionPool {
     slots: Shares<IpAddr>,
@@ -65,26 +65,27 @@ impl ConnectionPool {
         self.slots.take_within(quota, peer.address, 1)
     }
 
-    /// True once three quarters of the places are taken.
+    /// Returns `true` once more than three quarters of the slots are taken.
     fn is_crowded(&self) -> bool {
         self.slots.taken() > self.limits.total - self.limits.total / 4
     }
 
-    /// One change wakes all long polls at once. They get back half of the places at most, so that the rest can reconnect.
+    /// Reacquires a slot after a watch. One change can wake all long polls at once, so they get at most half of the
+    /// slots, leaving the rest for new connections.
     fn reacquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
         let has_capacity = self.slots.taken() < self.limits.total.div_ceil(2);
         has_capacity.then(|| self.take(peer)).flatten()
     }
 }
 
-/// Connections without a place: the latest few are served all the same, so that a probe gets through to a full port.
+/// Connections accepted over the limit. The newest few are still served, so that probes reach a full port.
 #[derive(Debug, Default)]
 pub(super) struct OverflowConnections(VecDeque<AbortHandle>);
 
 impl OverflowConnections {
     const CAPACITY: usize = 64;
 
-    /// Lets one more in, in place of the oldest if there are too many. True if it is the only one.
+    /// Adds a connection, aborting the oldest if at capacity. Returns `true` if it is the only one.
     pub(super) fn push(&mut self, newest: AbortHandle) -> bool {
         self.0.retain(|task| !task.is_finished());
         if self.0.len() >= Self::CAPACITY
@@ -97,7 +98,7 @@ impl OverflowConnections {
     }
 }
 
-/// A connection, as its port and each of its requests know it. Cheap to clone.
+/// A handle to one connection's state, shared by its task and its requests. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Connection(Arc<Inner>);
 
@@ -107,23 +108,23 @@ struct Inner {
     peer: Peer,
     slot: Mutex<ConnectionSlot>,
     is_over_limit: bool,
-    /// Cancelled when its last watch has ended and no place was free.
+    /// Cancelled when the last watch has ended and no slot was free.
     evicted: CancellationToken,
-    /// Requests so far.
+    /// Number of requests started.
     started: AtomicUsize,
-    /// Requests whose answers have gone out.
+    /// Number of requests whose responses have been sent.
     finished: AtomicUsize,
 }
 
 #[derive(Debug)]
 struct ConnectionSlot {
     share: Option<Share<IpAddr>>,
-    /// Watches under way.
+    /// Number of active watches.
     watches: usize,
 }
 
 impl Connection {
-    /// With a place of `pool`; if none is free it is a latecomer.
+    /// Takes a slot from `pool`. If none is free, the connection is marked as over the limit.
     pub(super) fn new(pool: &ConnectionPool, peer: Peer) -> Self {
         let share = pool.take(peer);
         Self(Arc::new(Inner {
@@ -137,17 +138,17 @@ impl Connection {
         }))
     }
 
-    /// True if the port was full when it came: it is there for probes only.
+    /// Returns `true` if no slot was free when the connection was accepted. It then serves only probes.
     pub fn is_over_limit(&self) -> bool {
         self.0.is_over_limit
     }
 
-    /// Counts among the connections of its port no more.
+    /// Stops counting this connection against the port's limit.
     pub fn release_slot(&self) {
         self.0.slot.lock().share = None;
     }
 
-    /// Gives up its place while it carries a watch, since the watch limit bounds it meanwhile.
+    /// Releases the slot while the connection carries a watch, because the watch limit bounds it meanwhile.
     pub fn park(&self) -> ParkGuard {
         let mut slot = self.0.slot.lock();
         slot.share = None;
@@ -155,12 +156,12 @@ impl Connection {
         ParkGuard(self.clone())
     }
 
-    /// Cancelled when the connection has to close after the requests under way.
+    /// Cancelled when the connection must close after its in-flight requests.
     pub(super) fn evicted(&self) -> &CancellationToken {
         &self.0.evicted
     }
 
-    /// Whether `address` is that of a proxy at the other end, and so stands for all of its clients.
+    /// Whether `address` is a proxy at the other end of this connection, and so represents many clients.
     pub fn is_proxy(&self, address: IpAddr) -> bool {
         self.0.peer.is_proxy && self.0.peer.address == address
     }
@@ -173,13 +174,14 @@ impl Connection {
         }
     }
 
-    /// One more request is under way, until the answer is dropped.
+    /// Counts a request as in flight until the guard is dropped.
     pub(super) fn begin_request(&self) -> InFlightRequest {
         self.0.started.fetch_add(1, Ordering::Relaxed);
         InFlightRequest(self.clone())
     }
 
-    /// Returns when nothing was under way for at least `limit`, and at most twice that; for a latecomer, after `limit`.
+    /// Completes once the connection has been idle for between one and two times `limit`. A connection over the limit
+    /// gets exactly `limit`, idle or not.
     pub(super) async fn wait_until_idle(&self, limit: Duration) {
         if self.is_over_limit() {
             return sleep(limit).await;
@@ -197,7 +199,7 @@ impl Connection {
     }
 }
 
-/// A watch on a connection. After the last one, the connection takes a place again or is closed.
+/// Guards one watch on a connection. When the last is dropped, the connection reacquires a slot or is closed.
 #[derive(Debug)]
 pub struct ParkGuard(Connection);
 
@@ -215,12 +217,12 @@ impl Drop for ParkGuard {
     }
 }
 
-/// A request that is under way.
+/// Marks a request as in flight until it is dropped.
 #[derive(Debug)]
 pub(super) struct InFlightRequest(Connection);
 
 impl InFlightRequest {
-    /// Whether its connection closes after it.
+    /// Whether the connection should close after this request.
     pub(super) fn is_last(&self) -> bool {
         // Pods that read once and keep their connection must not lock out those that start after them.
         let connection = &self.0.0;

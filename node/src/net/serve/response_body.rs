@@ -1,5 +1,5 @@
-//! Answers on their way out. On a connection that carries several (HTTP/2) each client decides how much of which answer it
-//! takes, so each answer has a time of its own in which something of it must be taken.
+//! Detects HTTP/2 clients that stop reading a response. Flow control is per stream, so each response needs its own
+//! stall timeout; `write_timeout` covers the connection as a whole.
 
 use std::cell::Cell;
 use std::pin::{Pin, pin};
@@ -15,18 +15,19 @@ use tokio::time::{Sleep, sleep};
 
 use super::connections::InFlightRequest;
 
-/// Most of an answer that is handed over at once: what is handed over is kept until the client takes it.
+/// Largest chunk passed to hyper at once. hyper buffers each chunk until the client reads it.
 const MAX_CHUNK_BYTES: usize = 16 * 1024;
 
 thread_local! {
-    /// Whether the last answer that was asked for a piece had one; none while no answer was asked.
+    /// Whether the body polled last on this thread was ready; `None` if no body was polled. Lets `with_stall_timeout`
+    /// observe a body inside hyper's opaque stream future.
     static BODY_WAS_READY: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
-/// The body of an answer. Its request is under way until it is dropped.
+/// A response body that is split into chunks for HTTP/2. Its request counts as in flight until it is dropped.
 pub(super) struct ResponseBody {
     body: Body,
-    /// What is left of the last frame.
+    /// The unsent part of the current frame.
     rest: Bytes,
     chunk_size: usize,
     _in_flight: InFlightRequest,
@@ -87,7 +88,7 @@ impl HttpBody for ResponseBody {
     }
 }
 
-/// Runs the streams of HTTP/2 connections, and ends one whose client takes nothing of its answer for so long.
+/// Spawns HTTP/2 streams, and cancels one whose client reads nothing of its response for this long.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StreamExecutor(pub(super) Duration);
 
@@ -99,7 +100,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
 
 async fn with_stall_timeout(stream: impl Future<Output = ()>, limit: Duration) {
     let mut stream = pin!(stream);
-    // Runs while a piece waits for the client.
+    // Armed while a chunk is waiting for the client.
     let mut stall_timer: Option<Pin<Box<Sleep>>> = None;
     std::future::poll_fn(|context| {
         BODY_WAS_READY.set(None);
@@ -108,7 +109,7 @@ async fn with_stall_timeout(stream: impl Future<Output = ()>, limit: Duration) {
         }
         match BODY_WAS_READY.get() {
             Some(true) => stall_timer = Some(Box::pin(sleep(limit))),
-            // It is the node that has nothing to say.
+            // The stream is waiting for the node, not for the client.
             Some(false) => stall_timer = None,
             None => {}
         }

@@ -1,4 +1,4 @@
-//! Tests of [`super`]: who is let in by the handshake of the clients' port, and what its requests know of them.
+//! Tests of the public port's TLS handshake, and of the client details attached to requests.
 
 use axum::routing::get;
 use rcgen::{CertificateParams, DnType, KeyPair, SanType};
@@ -29,7 +29,7 @@ fn user_identity(authority: &Authority, change: impl FnOnce(&mut CertificatePara
     }
 }
 
-/// The clients' port, with a handler that tells who showed a certificate.
+/// A public port whose handler returns the user named by the client certificate.
 struct PublicPort {
     address: SocketAddr,
     server: CertificateDer<'static>,
@@ -83,7 +83,7 @@ impl PublicPort {
         }
     }
 
-    /// Who a client is by its certificate; an error if it is not let in.
+    /// Connects with `identity` and returns the user that the server sees. Fails if the handshake is rejected.
     async fn whoami(&self, identity: Option<&ClientIdentity>) -> io::Result<String> {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(self.server.clone()).expect("a certificate");

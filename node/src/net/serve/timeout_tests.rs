@@ -1,4 +1,4 @@
-//! Tests of [`super`]: how long it waits for whom.
+//! Tests of the idle and stall timeouts.
 
 use axum::routing::get;
 use futures::{StreamExt as _, stream};
@@ -11,10 +11,10 @@ use tokio::task::JoinHandle;
 use super::*;
 
 const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
-/// What the client takes of an answer that it does not read.
+/// The client's flow control window: how much of a response it buffers without reading.
 const WINDOW: u32 = 1000;
 
-/// The client's end of a connection that is served with little patience.
+/// Serves `router` with short timeouts, and returns the client's end of the connection.
 fn connect(router: &Router) -> DuplexStream {
     let (near, far) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
@@ -44,7 +44,7 @@ fn connect(router: &Router) -> DuplexStream {
     far
 }
 
-/// A client over HTTP/2, and what ends with its connection.
+/// Returns an HTTP/2 client, and a task that ends when its connection closes.
 async fn http2(router: &Router) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
     let stream = TokioIo::new(connect(router));
     let mut client = http2::Builder::new(TokioExecutor::new());
@@ -115,7 +115,7 @@ async fn unread_response_is_dropped_but_quiet_stream_stays() {
     assert!(!kept.is_cancelled());
     assert!(large.into_body().collect().await.is_err(), "the client learns of it");
 
-    // Who takes it piece by piece gets it all.
+    // A client that keeps reading gets the whole body.
     let large = client.send_request(get_request("/large")).await;
     let body = large.expect("an answer").into_body().collect().await;
     assert_eq!(body.expect("a whole answer").to_bytes().len(), 1 << 20);

@@ -1,4 +1,4 @@
-//! Hangs up on a client that takes nothing of its answer: what is kept for it would be kept for ever.
+//! Disconnects a client that stops reading, which would otherwise hold its buffered response forever.
 
 use std::io;
 use std::pin::Pin;
@@ -8,16 +8,15 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-/// A connection whose writes fail when nothing moves for too long.
+/// A stream whose writes fail if they make no progress for `limit`.
 pub(super) struct WriteTimeout<S> {
     stream: S,
     limit: Duration,
-    /// Runs while the other side takes nothing.
+    /// Armed while writes are blocked.
     stall_timer: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> WriteTimeout<S> {
-    /// Waits up to `limit` for the other side to take anything.
     pub(super) fn new(stream: S, limit: Duration) -> Self {
         Self {
             stream,
@@ -95,7 +94,7 @@ mod tests {
         let slow = tokio::spawn(async move {
             let mut byte = [0];
             for _ in 0..4 {
-                // A slow client, well within the bound.
+                // A slow client, well within the timeout.
                 sleep(limit / 4).await;
                 far.read_exact(&mut byte).await.expect("a byte comes");
             }

@@ -1,4 +1,4 @@
-//! Certificates and their key as files: what a node is given, and is given again before it ends.
+//! Reads certificates and private keys from PEM files.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -10,19 +10,19 @@ use x509_parser::prelude::{ASN1Time, FromDer as _, Validity, X509Certificate};
 
 use super::TlsError;
 
-/// Where the certificate of a node is.
+/// The location of a node's certificate files.
 #[derive(Clone, Debug)]
 pub struct TlsDirectory {
-    /// Has `ca.crt`, `NAME.crt` and `NAME.key`.
+    /// The directory with `ca.crt`, `NAME.crt` and `NAME.key`.
     pub path: PathBuf,
-    /// The `NAME`: one folder may serve several nodes.
+    /// The `NAME`, which lets several nodes share a directory.
     pub name: String,
 }
 
-/// A certificate, its key, and the CAs that vouch for the other side.
+/// A certificate chain, its key, and the CAs that verify the other side.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TlsMaterial {
-    /// Empty where the other side shows no certificate of ours.
+    /// Empty for the public port, whose client CA comes from the identity settings.
     pub(super) authorities: Vec<CertificateDer<'static>>,
     /// Leaf first.
     pub(super) chain: Vec<CertificateDer<'static>>,
@@ -30,7 +30,7 @@ pub(super) struct TlsMaterial {
 }
 
 impl TlsMaterial {
-    /// The CAs, and the certificate of this node.
+    /// Reads the CAs and this node's certificate and key.
     pub(super) fn read(dir: &TlsDirectory) -> Result<Self, TlsError> {
         let TlsDirectory { path, name } = dir;
         Ok(Self {
@@ -39,7 +39,7 @@ impl TlsMaterial {
         })
     }
 
-    /// `NAME.crt` and `NAME.key` in `folder`, no CA.
+    /// Reads `NAME.crt` and `NAME.key` from `dir`, without CAs.
     pub(super) fn read_pair(dir: &Path, name: &str) -> Result<Self, TlsError> {
         Ok(Self {
             authorities: Vec::new(),
@@ -48,7 +48,7 @@ impl TlsMaterial {
         })
     }
 
-    /// From when until when the certificate is valid; none if it does not say so.
+    /// Returns the leaf certificate's validity period, or `None` if it cannot be parsed.
     pub(super) fn validity(&self) -> Option<Range<Timestamp>> {
         let (_, leaf) = X509Certificate::from_der(self.chain.first()?).ok()?;
         let time = |time: ASN1Time| Timestamp::from_millis(time.timestamp().saturating_mul(1000));

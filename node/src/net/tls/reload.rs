@@ -1,5 +1,5 @@
-//! Certificates that change while the node runs: their files are read again every few seconds, and each handshake uses what
-//! they held last. Connections that are open stay open.
+//! Reloads certificates while the node runs. The files are polled every few seconds, and new handshakes use the latest
+//! contents. Open connections are unaffected.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,30 +16,30 @@ use super::{NodeTls, TlsError, public_server};
 use crate::auth::certificates::ClientCa;
 use crate::telemetry::metrics::Metrics;
 
-/// A mounted Secret changes a minute after it was written; looking more often than this gains nothing.
+/// A mounted Secret takes about a minute to update, so polling faster gains nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What the next handshake uses.
+/// A TLS configuration that can be swapped at run time. Each handshake loads the current one.
 pub type Reloadable<T> = Arc<ArcSwap<T>>;
 
-/// The node's own certificate, as every side of its connections uses it.
+/// The node's cluster certificate, and the reloadable TLS configurations built from it.
 pub struct NodeCertificate {
     dir: TlsDirectory,
     cluster_id: ClusterId,
     material: TlsMaterial,
-    /// Towards peers.
+    /// For connections to peers.
     pub peer_client: Reloadable<ClientConfig>,
-    /// The port for peers.
+    /// For the peer port.
     pub peer_server: Reloadable<ServerConfig>,
-    /// The port for the courier.
+    /// For the internal port, which the operator uses.
     pub internal_server: Reloadable<ServerConfig>,
 }
 
 impl NodeCertificate {
-    /// Reads it.
+    /// Loads the certificate from `dir`.
     ///
     /// # Errors
-    /// A file is missing or no PEM, or the certificate is not that of a node of the cluster.
+    /// Fails if a file is missing or not PEM, or if the certificate is not for a node of this cluster.
     pub fn load(dir: TlsDirectory, cluster_id: ClusterId) -> Result<Self, TlsError> {
         let material = TlsMaterial::read(&dir)?;
         let tls = NodeTls::new(&material, &cluster_id)?;
@@ -53,7 +53,8 @@ impl NodeCertificate {
         })
     }
 
-    /// Takes up what changes, until `stop`. What cannot be used is logged, and the last certificate stays in use.
+    /// Reloads changed files until `stop` is cancelled. Invalid files are logged, and the previous certificate stays in
+    /// use.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
@@ -68,20 +69,19 @@ impl NodeCertificate {
     }
 }
 
-/// The certificate of the clients' port.
+/// The server certificate of the public port.
 pub struct PublicCertificate {
     dir: PathBuf,
     client_ca: Arc<ClientCa>,
     material: TlsMaterial,
-    /// The port.
     pub server: Reloadable<ServerConfig>,
 }
 
 impl PublicCertificate {
-    /// Reads `tls.crt` and `tls.key` in `folder`; clients may show a certificate of a CA of `people`.
+    /// Loads `tls.crt` and `tls.key` from `dir`. Clients may present a certificate signed by `client_ca`.
     ///
     /// # Errors
-    /// A file is missing or no PEM, or the two do not belong together.
+    /// Fails if a file is missing or not PEM, or if the key does not match the certificate.
     pub fn load(dir: PathBuf, client_ca: Arc<ClientCa>) -> Result<Self, TlsError> {
         let material = TlsMaterial::read_pair(&dir, "tls")?;
         let server = reloadable(public_server(&material, Arc::clone(&client_ca))?);
@@ -93,7 +93,7 @@ impl PublicCertificate {
         })
     }
 
-    /// Takes up what changes, until `stop`.
+    /// Reloads changed files until `stop` is cancelled.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             self.server.store(public_server(material, Arc::clone(&self.client_ca))?);
@@ -108,7 +108,8 @@ fn reloadable<T>(initial: Arc<T>) -> Reloadable<T> {
     Arc::new(ArcSwap::new(initial))
 }
 
-/// Reads again and again, and hands over what is not as it was `seen`. The metrics tell how long what is shown at `port` is valid.
+/// Polls `read`, and calls `apply` whenever the result differs from `current`. Exports the certificate's validity as a
+/// metric for `port`.
 async fn reload_loop(
     read: impl Fn() -> Result<TlsMaterial, TlsError> + Clone + Send + 'static,
     mut current: TlsMaterial,
@@ -128,7 +129,7 @@ async fn reload_loop(
         let Ok(found) = tokio::task::spawn_blocking(read.clone()).await else {
             return;
         };
-        // The files of a folder that is just being replaced may not belong together; the next look finds them whole.
+        // While the directory is being replaced its files may not match; the next poll finds them consistent.
         let reloaded = found.and_then(|found| {
             if found != current {
                 apply(&found)?;

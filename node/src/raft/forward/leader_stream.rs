@@ -1,4 +1,5 @@
-//! The stream to one leader. What was sent when it breaks has an unknown outcome; what was not is simply not written.
+//! The follower's side of the forwarding stream to one leader. If the stream breaks, writes already sent have an
+//! unknown outcome, while those still queued have not been written.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -19,14 +20,13 @@ use crate::raft::peers::PeerRpcClient;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
 
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
-/// Most writes in one frame.
 const MAX_WRITES_PER_FRAME: usize = 256;
-/// A frame is closed when it has this many bytes of proposals.
+/// Limit on the total size of a frame's proposals.
 const MAX_BATCH_BYTES: usize = 1 << 20;
-/// Frames that wait for the connection.
+/// Number of frames that may wait for the connection.
 const FRAME_QUEUE_LEN: usize = 16;
 
-/// Sends what comes through `queue` until `stop`; opens the stream again when it broke and there is something to send.
+/// Sends queued writes until `stop` is cancelled. Reopens a broken stream when there is something to send.
 pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedWrite>, stop: CancellationToken) {
     let mut batch = Vec::new();
     loop {
@@ -37,7 +37,8 @@ pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedW
             Ok((frames, responses)) => {
                 let in_flight = InFlightWrites::default();
                 let broken = CancellationToken::new();
-                // Each ends the other: reading sets `broken`, writing closes the sending half of the stream.
+                // Each half stops the other: the reader cancels `broken`, and the writer closes the sending half of the
+                // stream.
                 let reading = read_responses(responses, &in_flight, &broken);
                 let writing = send_frames(frames, &mut queue, &mut batch, &in_flight, &broken);
                 tokio::select! {
@@ -45,7 +46,7 @@ pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedW
                     () = stop.cancelled() => return,
                 }
             }
-            // Nothing was sent: whoever waits looks for a leader again.
+            // Nothing was sent, so the callers can safely look for the leader again.
             Err(_) => batch
                 .drain(..)
                 .for_each(|job| reply(job.responder, WriteAttempt::NotLeader)),
@@ -74,7 +75,7 @@ async fn open_stream(mut client: PeerRpcClient) -> Result<(mpsc::Sender<Frame>, 
     }
 }
 
-/// Writes that were sent and not answered.
+/// The writes that were sent and have no response yet.
 #[derive(Default)]
 struct InFlightWrites {
     state: Mutex<InFlightState>,
@@ -84,12 +85,13 @@ struct InFlightWrites {
 struct InFlightState {
     responders: BTreeMap<u64, oneshot::Sender<WriteAttempt>>,
     next_id: u64,
-    /// Set when the stream has ended: nothing may be added that nobody would answer.
+    /// Set once the stream has ended, after which new writes would never get a response.
     closed: bool,
 }
 
 impl InFlightWrites {
-    /// Takes jobs up to a frame's worth; none if the stream has ended.
+    /// Moves up to one frame of writes from `batch` into flight, skipping cancelled ones. Returns `None` if the stream
+    /// has ended.
     fn take_frame(&self, batch: &mut Vec<QueuedWrite>) -> Option<Frame> {
         let mut state = self.state.lock();
         if state.closed {
@@ -127,7 +129,7 @@ impl InFlightWrites {
     }
 }
 
-/// How many of `jobs` one frame takes: at least one, so that a proposal larger than a frame's worth goes alone.
+/// Returns how many writes fit in one frame; at least one, so that an oversized proposal is sent alone.
 fn count_for_frame(batch: &[QueuedWrite]) -> usize {
     let mut bytes = 0;
     let fits = |job: &&QueuedWrite| {
@@ -137,7 +139,7 @@ fn count_for_frame(batch: &[QueuedWrite]) -> usize {
     batch.iter().take_while(fits).count().max(1).min(batch.len())
 }
 
-/// Sends what comes until the stream or the queue ends.
+/// Sends frames until the stream or the queue closes.
 async fn send_frames(
     frames: mpsc::Sender<Frame>,
     queue: &mut mpsc::Receiver<QueuedWrite>,
@@ -164,7 +166,7 @@ async fn send_frames(
     }
 }
 
-/// Hands answers out until the stream ends.
+/// Delivers responses to the waiting callers until the stream ends, then fails the remaining writes.
 async fn read_responses(mut responses: Streaming<Frame>, in_flight: &InFlightWrites, broken: &CancellationToken) {
     let reason = loop {
         match responses.next().await {
@@ -196,6 +198,6 @@ fn decode_attempt(item: ForwardAnswer) -> WriteAttempt {
 }
 
 fn reply(responder: oneshot::Sender<WriteAttempt>, attempt: WriteAttempt) {
-    // Whoever has given up needs no answer.
+    // The caller may have timed out.
     let _ = responder.send(attempt);
 }

@@ -1,4 +1,4 @@
-//! The leader's side of forwarded writes.
+//! The leader's side of write forwarding: authenticates each forwarded write, appends it, and streams back the results.
 
 use std::sync::Arc;
 
@@ -21,24 +21,25 @@ use crate::shares::Shares;
 use crate::telemetry::spans::Span;
 use crate::telemetry::trace;
 
-/// Frames that wait for the connection.
+/// Number of frames that may wait for the connection.
 const FRAME_QUEUE_LEN: usize = 16;
-/// Most answers in one frame.
 const MAX_RESULTS_PER_FRAME: usize = 256;
 
-/// What the leader writes with.
+/// The components that the leader needs to handle forwarded writes.
 #[derive(Clone)]
 pub(crate) struct ForwardHandler {
     pub(crate) proposer: Proposer,
     pub(crate) authenticator: Arc<Authenticator>,
     pub(crate) membership: MembershipManager,
-    /// Bytes of forwarded writes in flight. A follower whose share is used up is not read from until some are answered.
+    /// Limits the bytes of forwarded writes in flight. A follower that has used up its share is not read from until
+    /// some complete.
     pub(crate) budget: Shares<NodeId>,
-    /// Ends the streams of others, who keep them open for as long as they run.
+    /// Ends the followers' streams, which would otherwise stay open as long as the followers run.
     pub(crate) stop: CancellationToken,
 }
 
-/// Writes what comes `from` a member, as long as it is one, and answers in the order of the log; frames do not wait for each other.
+/// Handles the writes that member `from` forwards, for as long as it stays a member. Frames are processed concurrently;
+/// within a frame, results come in log order.
 pub(crate) fn serve(
     handler: ForwardHandler,
     from: NodeId,
@@ -50,13 +51,13 @@ pub(crate) fn serve(
             let request: ForwardRequest = match frame.read() {
                 Ok(request) => request,
                 Err(status) => {
-                    // The follower is gone if nobody takes it.
+                    // A failed send means that the follower has disconnected.
                     let _ = responses.send(Err(status)).await;
                     return;
                 }
             };
-            // Who was removed still has its certificate, and may have a stream from before. A node that does not know its members yet
-            // does not lead either.
+            // A removed member still has its certificate, and may have an open stream. A node that does not know the
+            // membership yet is not the leader, so `NotLeader` is right for that case too.
             if handler.membership.contains(from) {
                 let bytes: usize = request.items.iter().map(|item| item.proposal.len()).sum();
                 let share = handler
@@ -94,7 +95,7 @@ async fn handle_frame(
         match handler.authenticate(item).await {
             Ok(proposal) => {
                 ids.push(id);
-                // Without the caller's context it would be a trace of its own, which nobody looks for.
+                // Without the caller's context, the span would start a separate trace that nobody would find.
                 let span = parent.map(|ids| Span::server(|| "forwarded write".to_owned(), Some(ids), &[]));
                 writes.push((proposal, span.unwrap_or_default()));
             }
@@ -118,7 +119,7 @@ async fn handle_frame(
 }
 
 impl ForwardHandler {
-    /// The proposal, in the name of whoever its credential belongs to.
+    /// Decodes the proposal, and replaces its actor with the caller that its credential authenticates.
     async fn authenticate(&self, item: ForwardItem) -> Result<Proposal, (ForwardFailure, String)> {
         let credential = item.credential();
         let decoded = EncodedProposal::from_bytes(item.proposal).and_then(|encoded| encoded.decode());

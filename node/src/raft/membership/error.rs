@@ -1,45 +1,42 @@
-//! What came of a change of the membership, or why there was none; also on the way between nodes.
+//! The outcomes and errors of membership changes, and their conversion to and from gRPC statuses.
 
 use confman_store::TypeConfig;
 use confman_store::types::NodeId;
 use openraft::errors::{ChangeMembershipError, ClientWriteError};
 use tonic::{Code, Status};
 
-/// Why a change was not made.
+/// Why a membership change failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
-    /// The asked node does not lead (any more), and nobody else in time.
+    /// The node is not the leader, and no other leader was found in time.
     #[error("the cluster has no leader; nothing was changed")]
     NoLeader,
-    /// The state does not allow it.
+    /// The current membership does not allow the change.
     #[error("{0}")]
     Refused(String),
-    /// No such member.
     #[error("no member has the id {0}")]
     NotFound(NodeId),
-    /// It may or may not have been made.
+    /// The change may or may not have been applied.
     #[error("it is not known whether the change was made: {0}; look at the status of the cluster")]
     Unknown(String),
 }
 
-/// What came of what was asked.
+/// The state of the affected node after a successful change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MembershipOutcome {
-    /// It is a member, and votes once it has caught up.
+    /// A member that will be promoted once it has caught up.
     Learner(NodeId),
-    /// It votes.
     Voter(NodeId),
-    /// It is no member any more.
     Removed(NodeId),
-    /// It leads.
+    /// The node is now the leader.
     Leads(NodeId),
 }
 
-/// What an error of openraft says.
+/// Converts an error from openraft.
 pub(super) fn from_raft_error(error: ClientWriteError<TypeConfig>) -> MembershipError {
     match error {
         ClientWriteError::ForwardToLeader(_)
-        // The new leader writes an entry of its own first; moments.
+        // A new leader must commit an entry of its own first, which takes only a moment.
         | ClientWriteError::ChangeMembershipError(ChangeMembershipError::UncommittedLeaderLog(_)) => {
             MembershipError::NoLeader
         }
@@ -62,7 +59,7 @@ impl From<MembershipError> for Status {
     }
 }
 
-/// What another node has answered.
+/// Converts the gRPC status returned by the leader.
 pub(super) fn from_status(status: &Status) -> MembershipError {
     let detail = status.message().to_owned();
     match (status.code(), detail.parse()) {

@@ -1,4 +1,5 @@
-//! What the leader does for the membership by itself.
+//! The leader's membership reconcile loop: finishes interrupted changes, promotes learners, and replaces members that
+//! lost their volume.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use super::{MembershipError, MembershipManager, MembershipSnapshot};
 use crate::raft::wire::HelloResponse;
 
 impl MembershipManager {
-    /// Looks after the membership while this node leads, until `stop`.
+    /// Reconciles the membership while this node leads, until `stop` is cancelled.
     pub async fn run_reconciler(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RECONCILE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -21,7 +22,7 @@ impl MembershipManager {
             if !*leading.borrow() {
                 continue;
             }
-            // Whoever changes it now looks after it as well.
+            // Skip this tick if a requested change is in progress.
             if let Ok(_guard) = self.inner.change_lock.try_lock()
                 && let Err(error) = self.reconcile().await
             {
@@ -53,7 +54,8 @@ impl MembershipManager {
         }
     }
 
-    /// Lets whoever is found empty at the address of a silent member join; a learner that is gone ends first.
+    /// Adds any empty node found at an unresponsive member's address as a learner. If the lost member was itself a
+    /// learner, removes it first.
     async fn replace_lost(
         &self,
         view: &MembershipSnapshot,
@@ -87,7 +89,7 @@ impl MembershipManager {
         Ok(())
     }
 
-    /// Says once that whoever is there cannot take the place of the lost member.
+    /// Logs, once per node, that the node at `address` cannot replace the lost member.
     fn log_blocked_replacement(&self, found: &HelloResponse, address: &str) {
         if self.inner.logged_blocked.lock().insert(found.node_id) {
             tracing::error!(

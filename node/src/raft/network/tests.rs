@@ -1,4 +1,4 @@
-//! A peer that accepts a snapshot and never answers.
+//! Tests snapshot transfer to a peer that accepts the offer and then stalls.
 
 use std::convert::Infallible;
 
@@ -28,7 +28,7 @@ async fn respond_only_to_offer(request: Request<Incoming>) -> Result<Response<Bo
     Ok(Response::new(body.boxed()))
 }
 
-/// Answers keepalives and the offer, like a node whose disk hangs.
+/// Responds to keepalives and the offer only, like a node whose disk hangs.
 async fn serve_stalled(listener: TcpListener) {
     let service = hyper::service::service_fn(respond_only_to_offer);
     let (stream, _) = listener.accept().await.expect("a connection");

@@ -1,4 +1,6 @@
-//! The leader's part of a write: it judges it, and offers it to the log.
+//! The leader's step of the write path: validates a proposal, sets its timestamp and submits it to the group commit.
+//!
+//! Validation is tried inline first, and moves to a blocking thread if it turns out to be expensive.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,14 +19,13 @@ use crate::raft::leader_transfer::is_disk_behind;
 use crate::raft::validate::{ValidationError, Validator};
 use crate::telemetry::spans::Span;
 
-/// Writes that are judged apart at once.
 pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 2;
 
-/// Why a write is not offered to the log.
+/// Why a proposal is not ready to be appended.
 enum PrepareError {
-    /// It is refused.
+    /// The write was rejected or failed; this is its result.
     Failed(WriteAttempt),
-    /// It takes too long to know, where others wait.
+    /// Validation is too expensive to run inline, and must be repeated on a blocking thread.
     TooExpensive,
 }
 
@@ -35,7 +36,8 @@ impl From<WriteAttempt> for PrepareError {
 }
 
 impl Proposer {
-    /// Judges `proposal` and offers it to the log at once, unless that takes long; the future says what came of it.
+    /// Validates `proposal` and queues it for the log before returning, unless validation needs a blocking thread. The
+    /// future resolves to the result.
     pub(super) fn append(
         &self,
         mut proposal: Proposal,
@@ -48,7 +50,7 @@ impl Proposer {
                 self.inner.group_commit.submit(EncodedProposal::encode(&proposal)),
             )),
             Err(PrepareError::Failed(attempt)) => Err(attempt),
-            // On the heap: others carry no room for it.
+            // Boxed, so that the common case keeps a small future.
             Err(PrepareError::TooExpensive) => Ok(Either::Right(
                 self.clone().append_with_blocking_validation(proposal, limit).boxed(),
             )),
@@ -69,8 +71,8 @@ impl Proposer {
         }
     }
 
-    /// Judges `proposal` on a thread of its own, then offers it. Few are judged so at once: whoever has a costly schema waits
-    /// for others who have one, and nobody else does.
+    /// Validates `proposal` on a blocking thread, then queues it for the log. Only a few run at once, so writes with
+    /// expensive schemas wait for each other and delay no others.
     fn append_with_blocking_validation(
         self,
         mut proposal: Proposal,
@@ -97,7 +99,7 @@ impl Proposer {
         task.map(|attempt| attempt.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned())))
     }
 
-    /// Adds to `proposal` what the leader does.
+    /// Checks disk space and backlog, validates the command, and sets the proposal's timestamp.
     fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
         let LeaderChecks {
             judge: _,
@@ -112,7 +114,7 @@ impl Proposer {
             Err(WriteAttempt::Overloaded)?;
         }
         let validated = validator.prepare(&mut proposal.command);
-        // Only the leader's clock counts, also for forwarded writes. While it cannot be believed somebody else is to lead.
+        // Only the leader's clock counts, even for forwarded writes. If it is not trusted, another node must take over.
         proposal.proposed_at = clock.trusted_now().ok_or(WriteAttempt::NotLeader)?;
         match validated {
             Ok(()) => Ok(()),

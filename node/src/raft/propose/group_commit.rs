@@ -1,5 +1,5 @@
-//! Writes of all callers on their way into the log: while one group is committed and applied, the next one gathers. So the
-//! busier a leader is, the fewer syncs, messages and wake-ups each write costs, and a lone write waits for nobody.
+//! Batches the writes of all callers into the Raft log: the next group collects while the current one is committed and
+//! applied. The busier the leader, the fewer syncs, messages and wake-ups per write, and a lone write does not wait.
 
 use confman_api::limits;
 use confman_replication::write::WriteAttempt;
@@ -10,29 +10,30 @@ use tokio::time::timeout;
 
 use crate::raft::Raft;
 
-/// A write that waits for its group.
+/// A write that is waiting for the next group.
 struct PendingWrite {
     proposal: EncodedProposal,
     responder: oneshot::Sender<WriteAttempt>,
 }
 
-/// Puts writes into the log in groups, until it is dropped.
+/// A handle to the task that appends writes in groups. The task ends when this is dropped.
 pub(super) struct GroupCommit {
     queue: mpsc::UnboundedSender<PendingWrite>,
 }
 
 impl GroupCommit {
-    /// Over `raft`. Whoever offers bounds how many writes wait.
+    /// Spawns the task. The queue is unbounded, so the caller must limit the writes in flight.
     pub(super) fn new(raft: Raft) -> Self {
         let (queue, receiver) = mpsc::unbounded_channel();
         tokio::spawn(run(raft, receiver));
         Self { queue }
     }
 
-    /// Offers a write at once; the future says what came of it. Writes enter the log in the order in which they were offered.
+    /// Queues a write immediately, and returns a future of its result. Writes enter the log in the order of these
+    /// calls.
     pub(super) fn submit(&self, proposal: EncodedProposal) -> impl Future<Output = WriteAttempt> + Send + use<> {
         let (responder, receiver) = oneshot::channel();
-        // If nobody takes it, the answer that never comes says so.
+        // If the task has ended, the dropped responder reports that below.
         let _ = self.queue.send(PendingWrite { proposal, responder });
         let stopping = |_| WriteAttempt::Unknown("the node is stopping".to_owned());
         receiver.unwrap_or_else(stopping)
@@ -43,10 +44,10 @@ async fn run(raft: Raft, mut pending: mpsc::UnboundedReceiver<PendingWrite>) {
     let limit = limits::WRITE_TIME.duration();
     let mut group = Vec::new();
     while pending.recv_many(&mut group, limits::WRITES.value).await > 0 {
-        // Who has given up by now was told that it may be written; it need not be.
+        // Callers that timed out were told that the outcome is unknown, so their writes can be dropped.
         group.retain(|pending| !pending.responder.is_closed());
         let committed = tokio::spawn(commit(raft.clone(), std::mem::take(&mut group)));
-        // A group that finds no majority must not hold up the next one for ever.
+        // A group that cannot reach a quorum must not block the next one forever.
         let _ = timeout(limit, committed).await;
     }
 }
@@ -72,7 +73,7 @@ async fn commit(raft: Raft, group: Vec<PendingWrite>) {
         let attempt = WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
             WriteAttempt::applied(position, verdict)
         });
-        // Whoever has given up needs no answer.
+        // The caller may have timed out.
         let _ = responder.send(attempt);
     }
 }

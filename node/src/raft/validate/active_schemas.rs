@@ -1,5 +1,5 @@
-//! The schemas that hold in each namespace, compiled. Reads and writes are many and governance changes seldom, so they are
-//! looked up once for each state of governance.
+//! Caches the compiled schemas that apply to each namespace. Governance changes far less often than values are read and
+//! written, so the cache is only rebuilt when the namespaces change.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,18 +12,18 @@ use confman_store::{NamespaceMap, SnapshotView};
 use super::{ValidationError, Validator};
 use crate::auth::access::lineage;
 
-/// Most namespaces whose schemas are kept; then all are forgotten.
+/// The cache is cleared when it reaches this size.
 const MAX_CACHED_NAMESPACES: usize = 1_024;
 
-/// What holds in one namespace.
+/// The schemas that apply to one namespace.
 pub(super) struct ActiveSchemas {
     pub(super) schema_set: SchemaSet,
-    /// Revision of each namespace that a schema is from.
+    /// The revision of each namespace that contributes a schema.
     pub(super) revisions: BTreeMap<NamespacePath, u64>,
     has_deprecations: bool,
 }
 
-/// What was looked up.
+/// The `ActiveSchemas` of each namespace, valid only for the namespace map `as_of`.
 #[derive(Default)]
 pub(super) struct ActiveSchemaCache {
     as_of: Arc<NamespaceMap>,
@@ -31,10 +31,10 @@ pub(super) struct ActiveSchemaCache {
 }
 
 impl Validator {
-    /// The schemas of `namespace`, which must exist, if they deprecate some key; else none.
+    /// Returns the schemas of `namespace`, which must exist, if they deprecate any key; otherwise an empty set.
     ///
     /// # Errors
-    /// A schema cannot be read.
+    /// Fails if a schema cannot be read.
     pub fn deprecation_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
         let active = match self.cached_schemas(&self.state.namespaces(), namespace) {
             Some(cached) => cached,
@@ -47,7 +47,7 @@ impl Validator {
         })
     }
 
-    /// What holds in `namespace`.
+    /// Returns the schemas that apply to `namespace`, from the cache if possible.
     pub(super) fn active_schemas(
         &self,
         view: &SnapshotView<'_>,

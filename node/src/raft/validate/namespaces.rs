@@ -1,4 +1,4 @@
-//! What schemas say about whole namespaces: as they are, and under a schema that somebody wants to bind.
+//! Validates whole namespaces, against either their current schemas or one that is about to be bound.
 
 use std::sync::Arc;
 
@@ -23,17 +23,17 @@ use super::violations::{Purpose, ViolationFinder};
 use super::{MAX_REQUESTS_CHECKED, ValidationError, Validator};
 use crate::auth::access::{layers, lineage};
 
-/// What a schema would break.
+/// The live values and open requests that a proposed schema would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaImpact {
     /// Violations of the live values.
     pub live: Vec<Violation>,
-    /// Requests that could not be published: id, key, and why.
+    /// Open requests that could no longer be published, each with its first key and its violations.
     pub requests: Vec<(RequestId, ConfigKey, Vec<Violation>)>,
 }
 
 impl Validator {
-    /// What would break in the namespace at `path` if `schema` were its own.
+    /// Returns what would become invalid if the namespace at `path` bound `schema`.
     pub fn schema_impact(
         &self,
         path: &NamespacePath,
@@ -49,7 +49,7 @@ impl Validator {
         })
     }
 
-    /// The open requests of the first namespace of `lineage` that would add a violation to its own view.
+    /// Returns the open requests that would add a violation to the namespace's own view under `lineage`.
     fn broken_requests(
         &self,
         view: &SnapshotView<'_>,
@@ -81,7 +81,7 @@ impl Validator {
         Ok(broken)
     }
 
-    /// Every violation of `holding` by the view of `path`.
+    /// Returns the violations of `schema_set` in the view of `path`, including secrets stored in plain text.
     fn live_violations(
         &self,
         view: &SnapshotView<'_>,
@@ -96,7 +96,7 @@ impl Validator {
         Ok(violations)
     }
 
-    /// A warning for each plain value in the view of `path` that is to be encrypted with `schema` as its own.
+    /// Warns about each plain-text value in the view of `path` whose key would be encrypted under `schema`.
     pub(crate) fn plain_secret_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -113,8 +113,8 @@ impl Validator {
         Ok(plain.iter().map(PlainSecret::warning).collect())
     }
 
-    /// Refuses to create a namespace that shows new subjects a secret which was stored before a schema marked it. Apply asks a
-    /// second admin for values that are stored as secrets, but cannot tell these.
+    /// Rejects a new namespace that would reveal to new subjects a secret stored before a schema marked it as one. The
+    /// state machine requires a second admin for values stored as secrets, but cannot recognise these.
     pub(super) fn check_new_readers(
         &self,
         view: &SnapshotView<'_>,
@@ -151,7 +151,7 @@ impl Validator {
         Ok(())
     }
 
-    /// Every schema that holds in `namespace` now.
+    /// Returns every schema that currently applies to `namespace`.
     pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
         self.state.read(|view| self.schemas_in(view, namespace))
     }
@@ -164,7 +164,7 @@ impl Validator {
         Ok(self.active_schemas(view, namespace)?.schema_set.clone())
     }
 
-    /// What the effective values of `namespace` break of the schemas that hold; none where none does.
+    /// Returns the schema violations of the namespace's effective values, or `None` if no schema applies.
     pub fn violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
         self.state.read(|view| {
             let schema_set = self.schemas_in(view, namespace)?;
@@ -176,7 +176,7 @@ impl Validator {
     }
 }
 
-/// The lineage of `path` if `schema` were its own.
+/// Returns the lineage of `path` as if it bound `schema`.
 fn lineage_with_schema(
     view: &SnapshotView<'_>,
     path: &NamespacePath,
@@ -190,7 +190,7 @@ fn lineage_with_schema(
     Ok(lineage)
 }
 
-/// The namespaces whose values the schemas of `path` see, nearest first.
+/// Returns the namespaces whose values the schemas of `path` validate, nearest first.
 fn validated_layers(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, ValidationError> {
     Ok(if validates_effective_views(view)? {
         layers(view.namespaces(), path)

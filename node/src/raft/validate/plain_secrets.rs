@@ -1,5 +1,5 @@
-//! Values that were stored in plain text before a schema marked their key as encrypted. Stored versions never change, so people
-//! are told which they are and how to replace them.
+//! Finds values that were stored in plain text before a schema marked their key as encrypted. Stored versions are
+//! immutable, so the messages list them and explain how to replace them.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{KeyRules, Violation};
@@ -8,7 +8,7 @@ use confman_core::warning::Warning;
 use confman_schema::{ENCRYPTED, SchemaSet, key_violation};
 use confman_store::{ReadError, SnapshotView};
 
-/// Versions of one key that are looked at, the newest first.
+/// Maximum versions checked per key, newest first.
 const MAX_VERSIONS: usize = 20;
 
 pub(super) fn is_plain(value: &ConfigValue) -> bool {
@@ -28,17 +28,17 @@ pub(super) fn violation(key: &ConfigKey, owner: &NamespacePath, versions: &[u64]
     key_violation(key.as_str(), ENCRYPTED, advice(owner, versions))
 }
 
-/// The violation by an open request with a plain value, which could not be published any more.
+/// Builds the violation for an open request that has a secret in plain text, and so can no longer be published.
 pub(super) fn request_violation(key: &ConfigKey) -> Violation {
     let message = "is a secret, and the request has it in plain text; withdraw it and submit a new value";
     key_violation(key.as_str(), ENCRYPTED, message.to_owned())
 }
 
-/// An encrypted key whose effective value is plain.
+/// A key marked as encrypted whose effective value is stored in plain text.
 pub(super) struct PlainSecret {
     key: ConfigKey,
     owner: NamespacePath,
-    /// The plain ones, oldest first.
+    /// The plain-text versions, oldest first.
     versions: Vec<u64>,
 }
 
@@ -53,8 +53,8 @@ impl PlainSecret {
     }
 }
 
-/// Each effective value over `layers` whose key `holding` gives rules for which `is_wanted` holds, and that is stored without the
-/// protection which those ask for.
+/// Finds the effective values whose key rules match `filter`, but that are stored without the protection those rules
+/// require.
 pub(super) fn find_unprotected(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
@@ -77,7 +77,7 @@ pub(super) fn find_unprotected(
     Ok(found)
 }
 
-/// The plain secrets of the view over `layers` under `holding`; no more than a list of warnings holds.
+/// Finds the plain-text secrets in the view over `layers`, up to `Warning::MAX_LISTED`.
 pub(super) fn find(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],

@@ -1,4 +1,5 @@
-//! Compiles schemas, with the stored schemas that they refer to, and decides whether a new one may enter the log.
+//! Compiles schemas together with the stored schemas that they reference, and validates new ones before they enter the
+//! log.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use confman_store::{ReadError, SnapshotView};
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// The schema in `text`, compiled once.
+    /// Compiles the schema in `text`, or returns it from the cache.
     pub fn compile(&self, text: &str) -> Result<Arc<CompiledSchema>, Rejection> {
         let compiled = self
             .state
@@ -23,7 +24,7 @@ impl Validator {
         compiled.map_err(|error| invalid_schema(&error))?
     }
 
-    /// The schema in `text`, if this cluster may use it. In a hurry it must be compiled already.
+    /// Compiles `text`, and checks that the cluster version supports it. In inline mode, only uses the cache.
     pub(super) fn compile_supported(
         &self,
         view: &SnapshotView<'_>,
@@ -37,7 +38,7 @@ impl Validator {
         } else {
             compile_with_references(&self.schemas, view, text)??
         };
-        // An older member may become the leader, and must be able to compile every schema then.
+        // A member on an older release may become leader, and must be able to compile every schema.
         let (needed, version) = (schema.cluster_version(), self.state.cluster_version());
         if needed > version.max(1) {
             Err(Rejection::NewerClusterVersion { needed, version })?;
@@ -45,16 +46,17 @@ impl Validator {
         Ok(schema)
     }
 
-    /// Refuses a command that stores or binds a schema that cannot be used.
+    /// Rejects a command that stores or binds an invalid schema.
     pub(super) fn check_schema(&self, view: &SnapshotView<'_>, command: &Command) -> Result<(), ValidationError> {
         let Some(text) = schema_text(command) else {
             return Ok(());
         };
         let compiled = self.compile_supported(view, text);
         if matches!(compiled, Err(ValidationError::Refused(_))) && !references(text).is_empty() {
-            // The compiler's message describes stored schemas. Whoever may not read them gets the refusal of the rules.
+            // The compiler's error describes stored schemas. Dry-run first, so that a caller who may not read them gets
+            // the state machine's rejection instead.
             self.dry_run(view, command.clone())??;
-            // At version 1 the rules do not check who may read them.
+            // At cluster version 1, the state machine does not check read access to referenced schemas.
             let version = self.state.cluster_version();
             if version < 2 {
                 Err(Rejection::NewerClusterVersion { needed: 2, version })?;
@@ -64,7 +66,7 @@ impl Validator {
     }
 }
 
-/// The schema that `command` carries.
+/// Returns the text of the schema that `command` carries, if any.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few commands carry a schema")]
 fn schema_text(command: &Command) -> Option<&str> {
     match command {
@@ -75,7 +77,8 @@ fn schema_text(command: &Command) -> Option<&str> {
     }
 }
 
-/// The schema in `text`, from `cache` or compiled now. A missing stored schema is not cached, since it may be stored later.
+/// Compiles `text` or returns it from `cache`. A missing stored schema is not cached as an error, since it may be
+/// stored later.
 pub fn compile_with_references(
     cache: &SchemaCache,
     view: &SnapshotView<'_>,
@@ -85,7 +88,7 @@ pub fn compile_with_references(
     if let Some(ready) = cache.get_cached(digest) {
         return Ok(ready.map_err(|error| invalid_schema(&error)));
     }
-    // Release 0.1.0 accepts such a `$ref` where it is data, as in `examples`, and that schema needs no stored one.
+    // Release 0.1.0 accepts such a `$ref` where it is only data, as in `examples`; that schema needs no stored one.
     if !references(text).is_empty() && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1) {
         return Ok(cache.get(digest, text).map_err(|error| invalid_schema(&error)));
     }
@@ -106,7 +109,7 @@ fn invalid_schema(error: &dyn std::error::Error) -> Rejection {
     }
 }
 
-/// The text of the schema that `namespace` itself binds; none if it binds none.
+/// Returns the text of the schema that `namespace` itself binds, if any.
 pub fn own_schema_text<'n>(
     view: &SnapshotView<'_>,
     namespace: &'n ConfigNamespace,

@@ -1,4 +1,4 @@
-//! Validates what a publish request asks for: one key, or the combined result of a change set.
+//! Validates publish requests: a single key, or the combined result of a change set.
 
 use confman_core::effect::Edit;
 use confman_core::ids::{NamespacePath, RequestId};
@@ -17,7 +17,7 @@ use super::violations::Purpose;
 use super::{ValidationError, Validator, may_read};
 
 impl Validator {
-    /// The verdict on a request that is being submitted.
+    /// Returns the verdict on a request that is being submitted.
     pub(super) fn validate_submission(
         &self,
         view: &SnapshotView<'_>,
@@ -35,7 +35,7 @@ impl Validator {
         self.validate_write(view, namespace, &Edit::Values(values.collect()), actor)
     }
 
-    /// The verdict on publishing the request `id` now.
+    /// Returns the verdict on publishing request `id` now.
     pub(super) fn validate_request(
         &self,
         view: &SnapshotView<'_>,
@@ -53,7 +53,7 @@ impl Validator {
         }
     }
 
-    /// The verdict on restoring what the request `id` replaced.
+    /// Returns the verdict on restoring the values that request `id` replaced.
     pub(super) fn validate_undo(
         &self,
         view: &SnapshotView<'_>,
@@ -69,7 +69,8 @@ impl Validator {
         let may_read = |path: &NamespacePath| may_read(view, actor, path);
         let mut verdict = self.build_verdict(view, &request.namespace, &edit, Purpose::Undo, &may_read)?;
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
-            // An undo is void once one of its keys has another version. Before cluster version 3 it may change immutable keys.
+            // No version check is needed, because an undo is void once one of its keys has changed. Before cluster
+            // version 3, it may change immutable keys.
             verdict.live_version = None;
             verdict.violations.retain(|it| !SchemaSet::is_transition_violation(it));
         }
@@ -77,7 +78,7 @@ impl Validator {
     }
 }
 
-/// The reviewer, if they are authenticated over HTTP.
+/// Returns the reviewer if the review came over HTTP, or `None` for a stamped review.
 pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     match review {
         Review::Authenticated(review) => Some(&review.actor),
@@ -85,7 +86,7 @@ pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     }
 }
 
-/// The value of the draft or earlier version that a change would publish; none if it names none that exists.
+/// Loads the draft or earlier version that a change would publish. Returns `None` if it names none that exists.
 fn stored_value(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
@@ -105,7 +106,8 @@ fn stored_value(
     }
 }
 
-/// A plain secret in an object is in etcd and in Git already; the log must not have it too.
+/// Rejects a plain-text secret from a Kubernetes object. It is already exposed in etcd and Git, and must not reach the
+/// log too.
 pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
     let is_exposed = |change: &KeyChangeRef<'_>| {

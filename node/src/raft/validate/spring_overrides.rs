@@ -1,7 +1,8 @@
-//! Finds the descendants that a change reaches only as Spring reads them. The core cannot parse or decrypt values to see that.
+//! Finds the descendants that a change affects only as Spring clients read them. The core cannot detect this, because
+//! it neither parses nor decrypts values.
 //!
-//! Spring treats `DB.URL`, `db.url` and `url` in the object `db` or in an `application.yml` as one property, so a final key
-//! overrides other spellings. It also merges objects and files with their overrides.
+//! Spring treats `DB.URL`, `db.url`, and `url` inside the object `db` or an `application.yml` as one property, so a
+//! final key overrides the other spellings. It also merges objects and files with their overrides.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +18,8 @@ use super::violations::check_deadline;
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// The descendants in which `edit` starts or stops to override a value. None if the final keys lock the same properties as
-    /// before, so that no descendant had to be read.
+    /// Returns the descendants in which `edit` starts or stops overriding a value. Returns `None`, without reading any
+    /// descendant, if the final keys lock the same properties as before.
     pub(super) fn overridden_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -58,7 +59,8 @@ impl Validator {
         Ok(Some(overridden))
     }
 
-    /// The descendants that override a key of `edit`, and whose Spring clients get a changed property of it all the same.
+    /// Returns the descendants that override a key of `edit`, but whose Spring clients still see a changed property
+    /// through merging.
     pub(super) fn merged_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -101,7 +103,7 @@ impl Validator {
         Ok(merged)
     }
 
-    /// What the live values of `keys` lock, if they are final.
+    /// Returns the Spring properties that the live values of `keys` lock if those keys are final.
     pub(super) fn locks<'k>(
         &self,
         state: &SnapshotView<'_>,
@@ -133,7 +135,7 @@ impl Validator {
             };
             let next = state.live_versions(range, &mut PageBudget::for_items(super::MAX_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
-                    // Other values are one property, whatever they contain.
+                    // Any other value is a single property regardless of its contents, so it need not be decrypted.
                     let value = if may_merge(&version.key, value) {
                         self.decrypted(namespace, &version.key, value)
                     } else {

@@ -1,4 +1,5 @@
-//! The verdict on an edit: what the schemas of every affected view say, and what the leader read to find out.
+//! Builds the `Verdict` on an edit: the schema violations in every affected view, and the state that they were computed
+//! from.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,17 +20,17 @@ use super::violations::{Purpose, ViolationFinder};
 use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 
-/// Up to this many descendants are validated while other writes wait.
+/// Maximum descendants that inline validation handles.
 const MAX_INLINE_DESCENDANTS: usize = 8;
 
-/// True if rules apply to effective views in the cluster of `state`.
+/// Returns `true` if the cluster version validates effective views, rather than only a namespace's own values.
 pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, ValidationError> {
     let version = state.cluster()?.map(|cluster| cluster.version);
     Ok(version >= Some(EFFECTIVE_VIEWS))
 }
 
 impl Validator {
-    /// The verdict on `edit` of `namespace`; none where no schema or final key is involved.
+    /// Returns the verdict on `edit` in `namespace`, or `None` if no schema or final key is involved.
     pub(super) fn build_verdict(
         &self,
         state: &SnapshotView<'_>,
@@ -76,7 +77,8 @@ impl Validator {
             None => None,
         };
         let Some(effect) = effect else {
-            // It does not exist here. If it does when this is applied, a verdict for no schemas is outdated.
+            // The namespace does not exist here. If it does at apply time, a verdict without its schemas counts as
+            // outdated.
             return Ok(None);
         };
         let schemas = ViewSchemas::new(self, state, &effect)?;
@@ -105,7 +107,7 @@ impl Validator {
                 forbids_undo: found.forbids_undo,
             }));
         } else {
-            // A change set notes no versions: one whose keys have moved is superseded before its verdict counts.
+            // A change set records no versions: if its keys have changed, it is superseded before its verdict is used.
             let keys: Vec<_> = effect.own().keys().collect();
             if let [only] = keys.as_slice() {
                 verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
@@ -117,7 +119,8 @@ impl Validator {
         Ok(Some(verdict))
     }
 
-    /// True if a descendant binds a schema, or its values may be overridden by a final key or merged with a changed one.
+    /// Returns `true` if a descendant binds a schema, or if its values may be overridden by a final key or merged with
+    /// a changed one.
     fn depends_on_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -146,15 +149,15 @@ impl Validator {
         Ok(false)
     }
 
-    /// True if `edit` writes one value that `holding` allows whatever it replaces. Writers of one key then do not outdate each
-    /// other's verdicts.
+    /// Returns `true` if `edit` writes one value that is valid whatever it replaces. Concurrent writers of that key
+    /// then do not invalidate each other's verdicts.
     fn is_valid_from_any_state(
         &self,
         schema_set: &SchemaSet,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
     ) -> Result<bool, ValidationError> {
-        // No value may also mean a rollback to a version that is not applied here yet.
+        // A missing value may also be a rollback to a version that this node has not applied yet.
         let Edit::Values(values) = edit else { return Ok(false) };
         let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
             return Ok(false);

@@ -1,7 +1,7 @@
-//! A whole effective view as the JSON object that schemas validate.
+//! Builds a whole effective view as the JSON object that schemas validate.
 //!
-//! Views of neighbouring namespaces share most layers, so one object moves from view to view: only the layers that differ are
-//! read and taken off again.
+//! Neighbouring namespaces share most layers, so one object is reused from view to view: only the layers that differ
+//! are removed and added.
 
 use std::collections::BTreeSet;
 
@@ -12,12 +12,12 @@ use confman_store::{LiveRange, PageBudget, SnapshotView};
 
 use super::{MAX_INLINE_KEYS, MAX_KEYS, ValidationError, Validator};
 
-/// The keys of one namespace, as they were put on the object.
+/// One namespace's contribution to the object, with the data needed to remove it again.
 struct Layer {
     namespace: NamespacePath,
-    /// What each key held before.
+    /// The value that each key had before this layer was added.
     replaced: Vec<(ConfigKey, Option<SchemaValue>)>,
-    /// Read only once another layer goes on top.
+    /// Loaded only when another layer is added on top.
     final_keys: Option<BTreeSet<ConfigKey>>,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct ViewObject<'a, 'v> {
     validator: &'a Validator,
     state: &'a SnapshotView<'v>,
     object: NamespaceObject,
-    /// From the root down.
+    /// Ordered from the root down.
     layers: Vec<Layer>,
 }
 
@@ -39,7 +39,8 @@ impl<'a, 'v> ViewObject<'a, 'v> {
         }
     }
 
-    /// The stored view over `layers`, nearest first. A caller that modifies it must restore it before the next call.
+    /// Switches the object to the stored view over `layers`, given nearest first. A caller that modifies it must
+    /// restore it before the next call.
     pub(super) fn load<'p>(
         &mut self,
         layers: impl DoubleEndedIterator<Item = &'p NamespacePath>,

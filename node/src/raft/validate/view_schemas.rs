@@ -1,4 +1,5 @@
-//! The compiled schemas of each view of an effect. Many namespaces usually share few schemas, so each set is built once.
+//! Resolves the compiled schemas for each view of an effect. Many namespaces usually share few schemas, so each
+//! distinct set is built once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,7 +14,7 @@ use confman_store::SnapshotView;
 
 use super::{ValidationError, Validator, own_schema_text};
 
-/// A binding that can be compared without hashing its text.
+/// A borrowed schema binding, usable as a map key without hashing its text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Binding<'e> {
     Inline(&'e str),
@@ -21,11 +22,11 @@ enum Binding<'e> {
 }
 
 pub(super) struct ViewSchemas<'e> {
-    /// The distinct sets.
+    /// The distinct schema sets. The first belongs to the edited namespace.
     sets: Vec<SchemaSet>,
     /// For each of [`Effect::views`], its index in `sets`.
     set_by_view: Vec<(&'e ViewEffect, usize)>,
-    /// The namespaces that bind a schema which relates keys to each other.
+    /// The namespaces that bind a schema with constraints across keys.
     pub(super) cross_key_owners: Vec<&'e NamespacePath>,
 }
 
@@ -75,20 +76,20 @@ impl<'e> ViewSchemas<'e> {
         Ok(schemas)
     }
 
-    /// Each view with its schemas, and a number that is the same for views with the same schemas.
+    /// Yields each view with its schema set and that set's index, which is equal for views with the same schemas.
     pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &SchemaSet, usize)> {
         let views = self.set_by_view.iter();
         views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
     }
 
-    /// What the edited namespace's own schemas say about `key`.
+    /// Returns the rules that the edited namespace's schemas set for `key`.
     pub(super) fn own_rules(&self, key: &ConfigKey) -> KeyRules {
         let own = self.sets.first().map(|own| own.key_rules(key.as_str()));
         own.unwrap_or_default()
     }
 
-    /// The rules of each of `keys`. A key is a secret if any descendant's schema says so, even one that overrides it: the
-    /// override may be deleted.
+    /// Returns the rules for each of `keys`. A key is secret if any descendant's schema says so, even one that
+    /// overrides the key, because the override may be deleted.
     pub(super) fn key_rules<'k>(
         &self,
         keys: impl Iterator<Item = &'k ConfigKey>,

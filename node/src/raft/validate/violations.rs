@@ -1,4 +1,4 @@
-//! The schema violations that an effect adds to the effective views of its namespace and its descendants.
+//! Finds the schema violations that a change adds to the effective views of its namespace and descendants.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -18,41 +18,42 @@ use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
 use super::{MayRead, ValidationError, Validator};
 
-/// Keyword of the one violation that stands for those of all descendants that the reader may not know of.
+/// Keyword of the single violation that replaces those in descendants that the caller may not read.
 const DESCENDANT_SCHEMA: &str = "descendant-schema";
 
-/// What is validated.
+/// Which transition is being validated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     /// The edit, which writes new values.
     Write,
-    /// The edit, which puts earlier values back. Deprecated keys allow that.
+    /// The edit, which restores earlier values. Deprecated keys allow this.
     Undo,
-    /// The undo that could follow the edit.
+    /// The reverse of the edit, to check whether it could be undone later.
     LaterUndo,
 }
 
 #[derive(Default)]
 pub(super) struct ViolationReport {
     pub(super) violations: Vec<Violation>,
-    /// One of them is about an immutable or encrypted key.
+    /// Whether any violation concerns an immutable or encrypted key.
     pub(super) forbids_undo: bool,
 }
 
-/// A value that a view shows before or after the edit.
+/// A key's effective value before or after the edit.
 #[derive(Clone)]
 struct ViewValue {
     parsed: SchemaValue,
-    /// It is stored, and neither encrypted nor a reference.
+    /// Whether the value is already stored, and is neither encrypted nor a secret reference.
     is_plain: bool,
 }
 
+/// Compares each affected view before and after an edit, and collects the new violations.
 pub(super) struct ViolationFinder<'a, 'v> {
     validator: &'a Validator,
     state: &'a SnapshotView<'v>,
     purpose: Purpose,
     new_values: BTreeMap<&'a ConfigKey, &'a ConfigValue>,
-    /// Parsed and decrypted once, however many views show them.
+    /// Caches values, so that each is parsed and decrypted once however many views include it.
     value_cache: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<ViewValue>>,
     view_object: ViewObject<'a, 'v>,
 }
@@ -74,14 +75,15 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         }
     }
 
-    /// The new violations of every view. Those of descendants say where, if the reader `may_read` them.
+    /// Returns the new violations in every view. Those in a descendant are only detailed if the caller `may_read` it.
     pub(super) fn run(
         mut self,
         schemas: &ViewSchemas<'a>,
         may_read: MayRead<'_>,
     ) -> Result<ViolationReport, ValidationError> {
         let (started, mut report, mut has_hidden) = (Instant::now(), ViolationReport::default(), false);
-        // By schema set. What the edited namespace reports is not repeated for each descendant.
+        // Results by schema set, shared by views without overrides. The edited namespace's violations are not repeated
+        // for descendants.
         let mut without_overrides = BTreeMap::<usize, Vec<Violation>>::new();
         let mut own = None::<Vec<Violation>>;
         for (view, schema_set, set) in schemas.views() {
@@ -97,7 +99,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
             report.forbids_undo |= violations.iter().any(forbids_undo);
-            // Deprecation is about writing a key under that schema, not about inheriting it.
+            // Deprecation applies to writing a key under that schema, not to inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));
             let Some(own) = &own else {
                 own = Some(violations);
@@ -118,7 +120,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             }
         }
         report.violations.extend(has_hidden.then(hidden_descendant_violation));
-        // The namespace's own come first, and are bounded already.
+        // The namespace's own violations come first, and are already bounded.
         let own = own.unwrap_or_default();
         let has_capacity = own.len() < confman_core::schema::MAX_VIOLATIONS;
         report.violations = if has_capacity {
@@ -129,7 +131,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         Ok(report)
     }
 
-    /// True if `violation` is about a key that gets a new value in `view`.
+    /// Returns `true` if `violation` concerns a key that gets a new value in `view`.
     fn is_written(&self, view: &ViewEffect, violation: &Violation) -> bool {
         let mut written = view.keys().filter(|key| key.after().is_some_and(Origin::is_new));
         self.purpose == Purpose::Write
@@ -177,7 +179,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
         self.validator.check_inline_cost(schema_set, object)?;
-        // Most changes are valid, and then the view before is not needed.
+        // Most changes are valid, which saves validating the previous view.
         violations.extend(if schema_set.violations(object).is_empty() {
             limit_violations(schema_set.transition_violations(&only_before, &only_after, keys))
         } else {
@@ -190,7 +192,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         Ok(violations)
     }
 
-    /// The value that is replaced, and the one that replaces it.
+    /// Returns the origins of the old and the new value, swapped when validating a later undo.
     fn sides(&self, change: &'a KeyEffect) -> (Option<&'a Origin>, Option<&'a Origin>) {
         match self.purpose {
             Purpose::Write | Purpose::Undo => (change.before(), change.after()),
@@ -261,7 +263,7 @@ fn hidden_descendant_violation() -> Violation {
     }
 }
 
-/// Refuses a change whose validation, begun at `started`, has used up its time.
+/// Rejects a change whose validation, begun at `started`, has exceeded its time limit.
 pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
     if started.elapsed() <= limits::VALIDATION_TIME.duration() {
         return Ok(());

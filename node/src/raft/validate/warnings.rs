@@ -1,4 +1,5 @@
-//! Finds the warnings about a change: for whoever reads its request, and for the verdict where the workflow denies them.
+//! Computes the warnings about a change. They are shown with its request, and added to the verdict if the workflow
+//! denies warnings.
 
 mod advisory;
 mod rendering;
@@ -22,23 +23,23 @@ pub use self::rendering::layout;
 use super::{ValidationError, Validator};
 use crate::auth::access::lineage;
 
-/// Namespaces or outputs that a message names; it counts the others.
+/// Maximum namespaces or outputs that a message names; the rest are counted.
 const MAX_NAMED: usize = 3;
 
-/// Whether the reader of the warnings may read a namespace below that of the change.
+/// Decides whether the recipient of a message may read a namespace, and so whether the message may name it.
 pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 
-/// A key that gets another value.
+/// A key and its new value.
 struct WrittenValue<'a> {
     key: &'a ConfigKey,
-    /// Opened, if it was sealed and this node has the key.
+    /// Decrypted, if this node has the encryption key.
     value: Cow<'a, ConfigValue>,
-    /// True of a secret: no message may quote it, and no projection has it.
+    /// Whether the value is a secret, which messages must not quote and projections omit.
     is_hidden: bool,
 }
 
 impl Validator {
-    /// The warnings about `request` by the state of `view`; none once it is decided.
+    /// Returns the warnings about `request` in the state `view`. A decided request has none.
     pub fn request_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -52,7 +53,7 @@ impl Validator {
         self.warnings_for_effect(view, request, effect.as_ref(), may_read)
     }
 
-    /// The same for an open request whose `effect` is known.
+    /// Like [`Self::request_warnings`], for an open request whose `effect` is already computed.
     pub(crate) fn warnings_for_effect(
         &self,
         view: &SnapshotView<'_>,
@@ -84,13 +85,13 @@ impl Validator {
         match advisory {
             Ok(advisory) => warnings.extend(advisory),
             Err(ValidationError::State(error)) => return Err(error),
-            // Too much to validate, which the decision will say.
+            // Too expensive to validate; the attempt to approve or publish will report that.
             Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => {}
         }
         Ok(truncate_warnings(warnings))
     }
 
-    /// Adds the warnings about `edit` to `verdict`, where the workflow denies them.
+    /// Adds the warnings about `edit` to `verdict`, if the workflow denies warnings.
     pub(super) fn add_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -111,12 +112,13 @@ impl Validator {
         let verdict = verdict.get_or_insert_default();
         let mut warnings = self.deniable_warnings(view, edit, &effect, may_read)?;
         if !super::validates_effective_views(view)? {
-            // Until then a deletion is not compared with the value that it reveals.
+            // Before effective views are validated, a deletion is not compared with the value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
             warnings.retain(|warning| written.contains(&warning.key));
         }
         verdict.warnings = Some(truncate_warnings(warnings));
-        // A new key was compared with the names of the others, and any key with its live value.
+        // Record what the warnings depend on: a new key was compared with the other keys' names, an existing one with
+        // its live value.
         for (key, _) in edit.new_values() {
             match (view.live_head(namespace, key)?, values.as_slice()) {
                 (None, _) => verdict.content_revision = Some(view.content_revision(namespace)?),
@@ -127,7 +129,7 @@ impl Validator {
         Ok(())
     }
 
-    /// The warnings that `workflow.warnings: deny` refuses.
+    /// Returns the warnings that `workflow.warnings: deny` rejects.
     fn deniable_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -193,7 +195,7 @@ fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
     effective_workflow(lineage.map(AsRef::as_ref)).denies_warnings()
 }
 
-/// The first few distinct `names`, and how many more there are.
+/// Joins the first few distinct `names`, followed by a count of the rest.
 fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
@@ -204,7 +206,7 @@ fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-/// Unlike their digests, this does not depend on how the values are protected.
+/// Compares type and content. Unlike comparing digests, this ignores how the values are protected.
 fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
     one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
 }
@@ -228,7 +230,7 @@ fn invalid_syntax(put: &WrittenValue<'_>) -> Option<Warning> {
 #[derive(Clone, Copy)]
 struct ComparedValue<'a> {
     value: &'a ConfigValue,
-    /// The ancestor that it is inherited from.
+    /// The ancestor that the value is inherited from, if any.
     origin: Option<&'a NamespacePath>,
 }
 
@@ -261,7 +263,7 @@ fn changed_type(key: &ConfigKey, old: ComparedValue<'_>, new: ComparedValue<'_>,
     (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, key, message))
 }
 
-/// At most as many as are listed; the last one counts the rest.
+/// Truncates the list to `Warning::MAX_LISTED`, with a last entry that counts the rest.
 fn truncate_warnings(mut warnings: Vec<Warning>) -> Vec<Warning> {
     if warnings.len() > Warning::MAX_LISTED {
         let rest = warnings.split_off(Warning::MAX_LISTED - 1);

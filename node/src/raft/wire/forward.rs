@@ -9,7 +9,7 @@ use crate::auth::credential::Credential;
 use crate::raft::forward::request::ForwardedWrite;
 
 impl ForwardItem {
-    /// The item `id` of its stream.
+    /// Encodes `write`; `id` identifies it within its stream.
     pub(crate) fn new(id: u64, write: ForwardedWrite) -> Self {
         let ForwardedWrite {
             proposal,
@@ -33,7 +33,7 @@ impl ForwardItem {
         item
     }
 
-    /// What the caller was authenticated by.
+    /// The credential that the original caller authenticated with.
     pub fn credential(&self) -> Credential {
         if let Some(text) = &self.api_key {
             return Credential::ApiKey(text.as_str().into());
@@ -50,7 +50,7 @@ impl ForwardItem {
 }
 
 impl fmt::Debug for ForwardItem {
-    /// Without the key: credentials are never logged.
+    /// Omits the secret, since credentials must never be logged.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "write {} by {:?}", self.id, self.credential())
     }

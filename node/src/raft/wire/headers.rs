@@ -1,11 +1,12 @@
-//! The headers that say who speaks to whom, and in which protocol.
+//! gRPC headers that identify the protocol version, cluster, sender and recipient of each peer request, and the
+//! interceptors that add and check them.
 
 use confman_core::ids::ClusterId;
 use confman_store::types::NodeId;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic::{Request, Status};
 
-/// Version of the protocol between peers; a peer that speaks another is refused.
+/// Version of the peer protocol. Requests with any other version are rejected.
 pub const PROTOCOL: u32 = 1;
 
 const PROTOCOL_HEADER: &str = "confman-protocol";
@@ -13,16 +14,14 @@ const CLUSTER_HEADER: &str = "confman-cluster";
 const FROM_HEADER: &str = "confman-from";
 const TO_HEADER: &str = "confman-to";
 
-/// Who this node is, as every call says and every answer checks.
+/// This node's identity, sent with every outgoing peer request and checked against every incoming one.
 #[derive(Clone, Debug)]
 pub struct LocalPeer {
-    /// The cluster.
     pub cluster_id: ClusterId,
-    /// This node.
     pub node_id: NodeId,
 }
 
-/// The headers of calls to one peer, made once and added to each.
+/// Client interceptor that adds precomputed identity headers to each request to one peer.
 #[derive(Clone, Debug)]
 pub struct CallHeaders {
     cluster: MetadataValue<Ascii>,
@@ -31,10 +30,10 @@ pub struct CallHeaders {
 }
 
 impl CallHeaders {
-    /// Headers of calls from `speaker` to `to`; 0 when its id is what is asked for.
+    /// Creates headers for requests to node `to`. Pass 0 when the peer's ID is not yet known.
     ///
     /// # Panics
-    /// Never: a cluster id is made of letters, digits, `_` and `-`.
+    /// Never: cluster IDs contain only letters, digits, `_` and `-`.
     pub fn new(local_peer: &LocalPeer, to: NodeId) -> Self {
         Self {
             cluster: MetadataValue::try_from(local_peer.cluster_id.as_str()).expect("cluster ids are ASCII"),
@@ -55,16 +54,16 @@ impl tonic::service::Interceptor for CallHeaders {
     }
 }
 
-/// Refuses calls for another cluster, node or protocol before their body is looked at.
+/// Server interceptor that rejects requests for another cluster, node or protocol version before decoding the body.
 #[derive(Clone, Debug)]
 pub struct CheckHeaders {
     local_peer: LocalPeer,
-    /// The bootstrap service is asked for its id, so it takes calls to no id in particular.
+    /// Skips the recipient check. Set for the bootstrap service, whose callers do not know this node's ID yet.
     any_target: bool,
 }
 
 impl CheckHeaders {
-    /// For calls that mean exactly this node.
+    /// Accepts only requests addressed to this node's ID.
     pub fn exact(local_peer: LocalPeer) -> Self {
         Self {
             local_peer,
@@ -72,7 +71,7 @@ impl CheckHeaders {
         }
     }
 
-    /// For the call that asks which node this is.
+    /// Accepts any recipient ID, for the request that discovers this node's ID.
     pub fn any_target(local_peer: LocalPeer) -> Self {
         Self {
             local_peer,
@@ -104,7 +103,7 @@ impl tonic::service::Interceptor for CheckHeaders {
     }
 }
 
-/// The node that a call whose headers were checked comes from.
+/// Returns the sender's node ID from headers that `CheckHeaders` has accepted.
 pub fn sender(metadata: &MetadataMap) -> Option<NodeId> {
     header(metadata, FROM_HEADER).ok()?.parse().ok()
 }

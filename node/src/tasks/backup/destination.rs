@@ -1,4 +1,5 @@
-//! Where backups are kept: a folder (a mounted volume), or a bucket of S3, Google Cloud Storage or Azure Blob Storage.
+//! File operations on a backup destination: a directory on a mounted volume, or a bucket in S3, Google Cloud Storage or
+//! Azure Blob Storage.
 
 mod clients;
 
@@ -16,23 +17,21 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::with_causes;
 use crate::egress::EgressProxy;
 
-/// Bytes that are read, and sent, at once; S3 wants parts of 5 MiB at least.
+/// Size of each read and of each multipart upload part. S3 requires at least 5 MiB.
 const CHUNK_BYTES: usize = 8 << 20;
-/// Bytes that are hashed without a pause: less than a millisecond.
+/// Bytes hashed between yields to the runtime; takes under a millisecond.
 const HASH_STEP_BYTES: usize = 256 << 10;
-/// Parts of a file that are on their way at once.
 const MAX_CONCURRENT_PARTS: usize = 2;
 
-/// A place for backups. Cheap to clone.
+/// A directory or bucket that stores backups. Cheap to clone.
 #[derive(Clone)]
 pub enum Destination {
-    /// A folder.
+    /// A local directory.
     Folder(PathBuf),
-    /// A bucket, and what the names in it begin with.
+    /// A prefix in an object storage bucket.
     Bucket {
-        /// The bucket.
         store: Arc<dyn ObjectStore>,
-        /// Empty, or names with `/` between.
+        /// Object name prefix without leading or trailing `/`; may be empty.
         prefix: String,
     },
 }
@@ -47,39 +46,31 @@ impl fmt::Debug for Destination {
     }
 }
 
-/// Why a place cannot be used.
+/// An error parsing or accessing a backup destination.
 #[derive(Debug, thiserror::Error)]
 pub enum DestinationError {
-    /// Not a URL of a place.
+    /// The URL, or the client configuration in the environment, is invalid.
     #[error(
         "{url:?} is not a valid backup destination: {detail}. Use file:///DIRECTORY, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
          az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX"
     )]
-    Url {
-        /// As given.
-        url: String,
-        /// What is wrong with it.
-        detail: String,
-    },
-    /// A file cannot be read or written.
+    Url { url: String, detail: String },
+    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
-        /// What was attempted.
+        /// The failed operation, such as "read" or "sync".
         step: &'static str,
-        /// The file.
         path: PathBuf,
-        /// What the system says.
         #[source]
         source: io::Error,
     },
-    /// The bucket refuses, or is not there.
+    /// An object storage request failed.
     #[error("failed to {step} {place} in the bucket")]
     Bucket {
-        /// What was attempted.
+        /// The failed operation, such as "read" or "list".
         step: &'static str,
-        /// The object.
+        /// The object's path, relative to the prefix.
         place: String,
-        /// What the store says.
         #[source]
         source: object_store::Error,
     },
@@ -102,11 +93,11 @@ fn bucket_error(step: &'static str, location: &str) -> impl FnOnce(object_store:
 }
 
 impl Destination {
-    /// The place that `url` names. Credentials, region and endpoint of a bucket come from the environment (`AWS_…`, `GOOGLE_…`
-    /// or `AZURE_…`), or from the pod's workload identity. The [`EgressProxy`] comes from the environment too.
+    /// Parses a destination URL. A bucket's credentials, region and endpoint come from the environment (`AWS_…`,
+    /// `GOOGLE_…` or `AZURE_…`) or the pod's workload identity. The [`EgressProxy`] also comes from the environment.
     ///
     /// # Errors
-    /// If the URL names no place, or the environment contradicts itself.
+    /// Fails if the URL is invalid or the environment variables are inconsistent.
     pub fn parse(url: &str) -> Result<Self, DestinationError> {
         let invalid = |detail: &str| DestinationError::Url {
             url: url.to_owned(),
@@ -129,7 +120,7 @@ impl Destination {
         if bucket.is_empty() {
             return Err(invalid("the bucket is missing"));
         }
-        // The client takes the one of the process; a second call changes nothing.
+        // The client uses the process-wide crypto provider. Installing it a second time is harmless.
         drop(rustls::crypto::ring::default_provider().install_default());
         let proxy = EgressProxy::from_env().map_err(|error| invalid(&error.to_string()))?;
         Ok(Self::Bucket {
@@ -143,7 +134,7 @@ impl Destination {
         parts.filter(|part| !part.is_empty()).collect()
     }
 
-    /// Stores a small file.
+    /// Atomically stores a small file from memory.
     pub(super) async fn put(&self, location: &str, bytes: &[u8]) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -169,7 +160,7 @@ impl Destination {
         }
     }
 
-    /// Stores the file at `from`, and says what was stored.
+    /// Streams the local file `from` to the destination and returns its size and checksums.
     pub(super) async fn put_file(&self, location: &str, from: &Path) -> Result<StoredFile, DestinationError> {
         let mut source = fs::File::open(from).await.map_err(file_error("open", from))?;
         let mut hasher = FileHasher::default();
@@ -201,7 +192,7 @@ impl Destination {
                     upload.write(&first);
                     let sent = upload_remaining_parts(&mut upload, &mut hasher, &mut source, from, location).await;
                     if let Err(error) = sent {
-                        // The store would keep the parts, and somebody would pay for them.
+                        // Otherwise the store keeps the uploaded parts and charges for them.
                         drop(upload.abort().await);
                         return Err(error);
                     }
@@ -216,7 +207,7 @@ impl Destination {
         })
     }
 
-    /// A small file; none if it is not there.
+    /// Reads a small file into memory. Returns `None` if it does not exist.
     pub(super) async fn get(&self, location: &str) -> Result<Option<Vec<u8>>, DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -238,7 +229,7 @@ impl Destination {
         }
     }
 
-    /// Brings a file to `to`; its SHA-256.
+    /// Downloads a file to `to` and returns its SHA-256 in hex.
     pub(super) async fn get_file(&self, location: &str, to: &Path) -> Result<String, DestinationError> {
         create_parent_dir(to).await?;
         let mut output = fs::File::create(to).await.map_err(file_error("create", to))?;
@@ -264,7 +255,7 @@ impl Destination {
         Ok(hasher.sha256())
     }
 
-    /// Names of the folders in `place`, in order.
+    /// Returns the sorted names of the subdirectories of `location`.
     pub(super) async fn list_dirs(&self, location: &str) -> Result<Vec<String>, DestinationError> {
         let mut names = Vec::new();
         match self {
@@ -272,13 +263,13 @@ impl Destination {
                 let path = dir.join(location);
                 let mut entries = match fs::read_dir(&path).await {
                     Ok(entries) => entries,
-                    // Nothing was stored yet.
+                    // No backup has been stored yet.
                     Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(names),
                     Err(error) => return Err(file_error("list", &path)(error)),
                 };
                 while let Some(entry) = entries.next_entry().await.map_err(file_error("list", &path))? {
                     let is_dir = entry.file_type().await.map_err(file_error("list", &path))?.is_dir();
-                    // That one belongs to the file system, and only root may look into it.
+                    // `lost+found` belongs to the file system and is readable only by root.
                     if is_dir && entry.file_name() != "lost+found" {
                         names.push(entry.file_name().to_string_lossy().into_owned());
                     }
@@ -296,7 +287,7 @@ impl Destination {
         Ok(names)
     }
 
-    /// Removes a file; one that is not there is gone already.
+    /// Deletes a file. A missing file is not an error.
     pub(super) async fn delete(&self, location: &str) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -313,7 +304,7 @@ impl Destination {
         }
     }
 
-    /// Removes a folder and whatever is in it.
+    /// Deletes a directory recursively.
     pub(super) async fn delete_dir(&self, location: &str) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -338,7 +329,7 @@ impl Destination {
     }
 }
 
-/// Sends what comes after the first part.
+/// Uploads the parts after the first.
 async fn upload_remaining_parts(
     upload: &mut WriteMultipart,
     hasher: &mut FileHasher,
@@ -354,15 +345,15 @@ async fn upload_remaining_parts(
     Ok(())
 }
 
-/// What was stored of a file.
+/// Size and checksums of a stored file.
 pub(super) struct StoredFile {
     pub(super) bytes: u64,
     pub(super) crc32c: u32,
-    /// In hexadecimal.
+    /// Hex-encoded.
     pub(super) sha256: String,
 }
 
-/// A file as it is read.
+/// Accumulates the size and checksums of a file as it is streamed.
 #[derive(Default)]
 struct FileHasher {
     bytes: u64,
@@ -371,7 +362,7 @@ struct FileHasher {
 }
 
 impl FileHasher {
-    /// The next piece: a whole one, but for the last.
+    /// Reads and hashes the next chunk. Only the last one is shorter than `CHUNK_BYTES`. Returns `None` at end of file.
     async fn read_chunk(&mut self, source: &mut fs::File, path: &Path) -> Result<Option<Vec<u8>>, DestinationError> {
         let mut chunk = Vec::new();
         let limited = source.take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await;
@@ -380,7 +371,7 @@ impl FileHasher {
         Ok((!chunk.is_empty()).then_some(chunk))
     }
 
-    /// Hashes `piece`, and lets others run in between: requests are answered by the same threads.
+    /// Hashes `chunk`, yielding regularly because the same runtime threads serve requests.
     async fn update(&mut self, chunk: &[u8]) {
         self.bytes += chunk.len() as u64;
         for part in chunk.chunks(HASH_STEP_BYTES) {
@@ -403,7 +394,7 @@ async fn create_parent_dir(path: &Path) -> Result<PathBuf, DestinationError> {
     Ok(parent)
 }
 
-/// Makes `written` durable. Tokio writes the last piece behind the caller's back, and only `flush` tells whether that failed.
+/// Makes `output` durable. Tokio performs the last write in the background, and only `flush` reports its failure.
 async fn flush_and_sync(mut output: fs::File, path: &Path) -> Result<(), DestinationError> {
     output.flush().await.map_err(file_error("write", path))?;
     output.sync_all().await.map_err(file_error("sync", path))

@@ -1,4 +1,4 @@
-//! Brings a backup back, file by file, each checked against the digest it was stored with.
+//! Finds and downloads a backup for a restore, verifying each file against the SHA-256 in the manifest.
 
 use std::path::{Path, PathBuf};
 
@@ -11,14 +11,14 @@ use super::manifest::{self, BackupManifest};
 use super::{LOG_FILE, SNAPSHOT_DIR};
 pub use crate::compat::tasks_backup_fetch::*;
 
-/// Which backup is wanted.
+/// Selects the backup to restore.
 #[derive(Clone, Debug, Default)]
 pub struct BackupSelector {
-    /// Of which cluster; needed where there are backups of several.
+    /// Required if the destination holds backups of several clusters.
     pub cluster_id: Option<ClusterId>,
-    /// Its name; the newest where there is none.
+    /// `None` selects the newest matching backup.
     pub name: Option<String>,
-    /// The last entry to keep, which it must reach; all of them where there is none.
+    /// Log index to restore up to, which the backup must cover. `None` restores all entries.
     pub at_index: Option<u64>,
 }
 
@@ -30,72 +30,68 @@ impl BackupSelector {
     }
 }
 
-/// Why a backup cannot be brought back.
+/// An error finding or downloading a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
-    /// The destination.
     #[error(transparent)]
     Destination(#[from] DestinationError),
-    /// There is none.
+    /// No backup matches the selector.
     #[error("there is no such backup; there are: {there}")]
     NotFound {
-        /// What is there.
+        /// The available backups, formatted for the error message.
         there: String,
     },
-    /// It is unclear which is meant.
+    /// The destination holds backups of several clusters, and none was selected.
     #[error(
         "there are backups of several clusters, {clusters}: choose one with spec.restoreFrom.clusterId or --from-cluster-id"
     )]
     Several {
-        /// Their ids.
+        /// Comma-separated cluster IDs.
         clusters: String,
     },
-    /// A newer program made it.
+    /// The backup's format is newer than this binary supports.
     #[error(
         "the backup {name} has format {found}, this binary supports {}: use the version that made it, {version}, or a newer one",
         BackupManifest::FORMAT
     )]
     Format {
-        /// The backup.
         name: String,
-        /// Its format.
+        /// The backup's format version.
         found: u32,
-        /// What made it.
+        /// Version of the binary that took the backup.
         version: String,
     },
-    /// A file is another than the one that was stored.
+    /// A downloaded file does not match its checksum.
     #[error("the file {name} of the backup is damaged: its SHA-256 is {found}, not {expected}")]
     Damaged {
-        /// The file.
         name: String,
-        /// Of what is there.
+        /// SHA-256 of the downloaded file.
         found: String,
-        /// Of what was stored.
+        /// SHA-256 recorded in the manifest.
         expected: String,
     },
-    /// The snapshot in it.
+    /// The backup's snapshot cannot be loaded.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// The log entries in it.
+    /// The backup's log entries cannot be read.
     #[error(transparent)]
     Entries(#[from] BackupError),
 }
 
-/// A backup on this machine.
+/// A backup that has been downloaded and verified.
 #[derive(Debug)]
 pub struct FetchedBackup {
-    /// What it is of.
     pub manifest: BackupManifest,
-    /// Its snapshot, if there was one when it was taken.
+    /// `None` if the node had no snapshot when the backup was taken.
     pub snapshot: Option<SnapshotDir>,
     log: PathBuf,
 }
 
 impl FetchedBackup {
-    /// The log entries after the snapshot.
+    /// Iterates over the log entries after the snapshot.
     ///
     /// # Errors
-    /// If they cannot be read.
+    /// Fails if the log file cannot be read.
     pub fn entries(
         &self,
     ) -> Result<impl Iterator<Item = Result<confman_store::types::Entry, BackupError>> + use<>, BackupError> {
@@ -103,10 +99,10 @@ impl FetchedBackup {
     }
 }
 
-/// Finds the wanted backup.
+/// Returns the manifest of the newest backup that matches `selector`.
 ///
 /// # Errors
-/// If there is none, or it is unclear which is meant.
+/// Fails if no backup matches, the cluster is ambiguous or the backup's format is too new.
 pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<BackupManifest, FetchError> {
     let backups = manifest::list(source, selector.cluster_id.as_ref()).await?;
     let mut clusters: Vec<_> = backups.iter().map(|backup| backup.cluster_id.as_str()).collect();
@@ -145,10 +141,10 @@ pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<Bac
     Ok(backup.clone())
 }
 
-/// Brings `backup` into the new folder `to`.
+/// Downloads `backup` into the new directory `to`.
 ///
 /// # Errors
-/// If a file is missing or damaged.
+/// Fails if a file is missing or corrupt.
 pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<FetchedBackup, FetchError> {
     for file in &backup.files {
         let found = source

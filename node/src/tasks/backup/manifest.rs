@@ -1,4 +1,5 @@
-//! `backup.json`: what a backup is of, and the digest of each of its files. It is written last and removed first.
+//! The backup manifest, `backup.json`, which describes a backup and lists each file's digest. It is written last and
+//! deleted first, so its presence marks the backup as complete.
 
 use confman_api::cluster::BackupView;
 use confman_core::ids::{ClusterId, Timestamp};
@@ -6,57 +7,53 @@ use serde::{Deserialize, Serialize};
 
 use super::destination::{Destination, DestinationError};
 
-/// Name of the file.
 pub(super) const FILE_NAME: &str = "backup.json";
 
-/// A backup.
+/// The contents of `backup.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupManifest {
-    /// Format of the backup; a newer one is refused. Every format keeps the fields of this one: a backup that cannot be listed would
-    /// not be refused, and an older one restored in its place.
+    /// Format version; restoring a newer format fails. Future formats must keep the current fields, or an old binary
+    /// would skip the unparsable manifest and restore an older backup instead.
     pub format: u32,
-    /// The cluster.
     pub cluster_id: ClusterId,
-    /// Name of the backup, unique in its cluster.
+    /// Unique within the cluster.
     pub name: String,
-    /// When it was begun.
+    /// When the backup started.
     pub taken_at: Timestamp,
-    /// Which node took it.
+    /// The node that took the backup.
     pub node_id: String,
-    /// Version of its program.
+    /// Version of the binary that took the backup.
     pub version: String,
-    /// Log index of the snapshot: the first that can be restored.
+    /// Log index of the snapshot, which is the earliest restorable point.
     pub snapshot_index: u64,
-    /// Log index of the last entry: the last that can be restored.
+    /// Log index of the last entry, which is the latest restorable point.
     pub last_index: u64,
-    /// Its files.
     pub files: Vec<FileRecord>,
 }
 
-/// A file of a backup.
+/// A file listed in a backup manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FileRecord {
-    /// Name below the backup, with `/`.
+    /// `/`-separated path relative to the backup's directory.
     pub name: String,
-    /// Size.
     pub bytes: u64,
-    /// SHA-256 of its content, in hex.
+    /// Hex-encoded SHA-256 of the contents.
     pub sha256: String,
 }
 
 impl BackupManifest {
-    /// The format that this program writes.
+    /// The format version that this binary writes.
     pub const FORMAT: u32 = 1;
 
-    /// Where the file `name` of this backup is.
+    /// Returns the path of this backup's file `name`, relative to the destination.
     pub(super) fn file_path(&self, name: &str) -> String {
         format!("{}/{}/{name}", self.cluster_id, self.name)
     }
 
-    /// True if it is the backup `name` of `cluster`, and all of its files are in it. What a stranger wrote there could name
-    /// files elsewhere.
+    /// Whether this manifest describes backup `name` of `cluster` and lists only files inside that directory. Guards
+    /// against path traversal through a forged manifest.
     fn matches_location(&self, cluster: &str, name: &str) -> bool {
         let is_plain = |part: &str| !part.is_empty() && part != "." && part != ".." && !part.contains('\\');
         let is_inside = |file: &FileRecord| file.name.split('/').all(is_plain);
@@ -67,7 +64,7 @@ impl BackupManifest {
         serde_json::to_vec_pretty(self).expect("a record of texts and numbers is JSON")
     }
 
-    /// As admins see it.
+    /// Converts to the admin API's representation.
     pub(super) fn to_view(&self) -> BackupView {
         BackupView {
             name: self.name.clone(),
@@ -80,7 +77,7 @@ impl BackupManifest {
     }
 }
 
-/// Name of a backup: sorts by time, and says how far it goes.
+/// Builds a backup name that sorts by time and ends with the last log index.
 pub(super) fn backup_name(taken_at: Timestamp, last_index: u64) -> String {
     let time: String = taken_at
         .to_string()
@@ -90,8 +87,8 @@ pub(super) fn backup_name(taken_at: Timestamp, last_index: u64) -> String {
     format!("{time}-{last_index}")
 }
 
-/// Every complete backup at `destination`, of one cluster or of all, the oldest first: by how far it goes, since clocks may
-/// be wrong. One that is not what its place says is left out, and said so in the log.
+/// Lists the complete backups of one cluster or of all, oldest first. Sorts by log index, since clocks may be wrong.
+/// Manifests that are corrupt or do not match their location are logged and skipped.
 pub(super) async fn list(
     destination: &Destination,
     cluster: Option<&ClusterId>,

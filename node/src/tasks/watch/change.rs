@@ -1,4 +1,4 @@
-//! One change as it goes out, and which changes a watcher wants.
+//! A change encoded as a server-sent event, and the filters that watchers apply to changes.
 
 use std::sync::{Arc, Weak};
 
@@ -12,37 +12,34 @@ use confman_core::principal::Principal;
 use confman_store::{AuditPosition, ReadError, StateReader};
 use parking_lot::Mutex;
 
-/// What ends the JSON of an event, and the event.
+/// The closing brace of the JSON data and the blank line that terminates the event.
 const FRAME_END: &[u8] = b"}\n\n";
 
-/// A change, written once for everybody.
+/// A change, serialized once and shared by all watchers.
 #[derive(Debug)]
 pub struct Change {
-    /// Its place in the log.
+    /// Position in the audit trail; also the event ID.
     pub at: AuditPosition,
-    /// What it is about.
     pub kind: ChangeKind,
-    /// Where it happened.
     pub namespace: NamespacePath,
-    /// To which key.
     pub key: Option<ConfigKey>,
-    /// The event that follows it, if it is the last value of a change set.
+    /// The end-of-change-set event to send next, if this is the last value of a change set.
     pub end_of_set: Option<Bytes>,
-    /// In whose name.
+    /// The principal that made the change.
     actor: Principal,
-    /// The version that went live.
+    /// The version number that was published.
     version: Option<u64>,
-    /// The event as it is sent without the value.
+    /// The serialized event, without the value.
     frame: Bytes,
-    /// The event with the value, for as long as somebody sends it.
+    /// The serialized event with the value, cached only while some watcher is sending it.
     with_value: Mutex<Option<Weak<[u8]>>>,
 }
 
 impl Change {
-    /// Writes `event` once.
+    /// Serializes an audit event.
     ///
     /// # Panics
-    /// Never: a change serialises to memory.
+    /// Never: serializing a change to memory cannot fail.
     pub fn from_event(event: &AuditEvent) -> Self {
         let (at, view) = (position(event), ChangeView::of(event));
         let kind = ChangeKind::of(event.action);
@@ -70,20 +67,20 @@ impl Change {
         }
     }
 
-    /// The event without the value.
+    /// Returns the serialized event without the value.
     pub fn frame(&self) -> Bytes {
         self.frame.clone()
     }
 
-    /// The event with who did it.
+    /// Returns the serialized event with an `actor` field.
     pub fn frame_with_actor(&self) -> Bytes {
         let head = self.frame.strip_suffix(FRAME_END).unwrap_or(&self.frame);
         let actor = serde_json::Value::from(self.actor.to_string()).to_string();
         [head, b",\"actor\":", actor.as_bytes(), FRAME_END].concat().into()
     }
 
-    /// The event with the value that went live, where there is one, and it is neither sensitive nor too large. All who send it at the same
-    /// time share the bytes; nobody keeps them longer.
+    /// Returns the serialized event with the published value, unless there is none or it is sensitive or too large.
+    /// Concurrent senders share one buffer, which is freed when the last of them finishes.
     pub fn frame_with_value(&self, state: &StateReader) -> Result<Bytes, ReadError> {
         let (ChangeKind::Values, Some(key), Some(number)) = (self.kind, &self.key, self.version) else {
             return Ok(self.frame());
@@ -123,7 +120,7 @@ impl Change {
     }
 }
 
-/// Where `event` is in the log.
+/// Returns the position of `event` in the audit trail.
 pub(super) fn position(event: &AuditEvent) -> AuditPosition {
     AuditPosition {
         index: event.position.index,
@@ -131,37 +128,31 @@ pub(super) fn position(event: &AuditEvent) -> AuditPosition {
     }
 }
 
-/// A set of kinds.
+/// A set of `ChangeKind`s.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChangeKinds {
-    /// Values.
     pub values: bool,
-    /// Workflow.
     pub workflow: bool,
-    /// Governance.
     pub governance: bool,
 }
 
 impl ChangeKinds {
-    /// Nothing.
     pub const NONE: Self = Self {
         values: false,
         workflow: false,
         governance: false,
     };
-    /// Everything.
     pub const ALL: Self = Self {
         values: true,
         workflow: true,
         governance: true,
     };
-    /// Values only.
     pub const VALUES: Self = Self {
         values: true,
         ..Self::NONE
     };
 
-    /// Parses a list like `values,workflow`; none if an item is no kind.
+    /// Parses a list such as `values,workflow`. Returns `None` if any item is not a change kind.
     pub fn parse(text: &str) -> Option<Self> {
         let mut kinds = Self::NONE;
         for name in text.split(',') {
@@ -183,34 +174,29 @@ impl ChangeKinds {
     }
 }
 
-/// Which keys.
+/// Selects changes by key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeySelector {
-    /// Every key, and what is about none.
+    /// Every key, and changes that concern no key.
     All,
-    /// This one.
     One(ConfigKey),
-    /// Those that begin so.
     Prefix(String),
 }
 
-/// Which changes of an interest a watcher wants.
+/// Selects changes by kind and key within a watcher's `WatchScope`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filter {
-    /// About what.
     pub kinds: ChangeKinds,
-    /// To which keys.
     pub keys: KeySelector,
 }
 
 impl Filter {
-    /// True if `change` is one of them, or ends a change set that may have had some.
+    /// Whether `change` matches the filter, or ends a change set that may have contained matching changes.
     pub fn wants(&self, change: &Change) -> bool {
         let ends_set = change.end_of_set.is_some() && self.kinds.values && matches!(self.keys, KeySelector::Prefix(_));
         ends_set || self.matches(change)
     }
 
-    /// True if `change` is one of them.
     pub fn matches(&self, change: &Change) -> bool {
         let key = change.key.as_ref();
         let key_matches = match &self.keys {

@@ -1,4 +1,4 @@
-//! The task that reads each new change once, and the way to watch.
+//! The `Feed`, which watchers subscribe to, and the task that reads each newly applied change into it once.
 
 use std::collections::VecDeque;
 use std::ops::Bound;
@@ -19,21 +19,21 @@ use super::permits::{WatchLimitExceeded, WatchLimits, WatchPermit, WatchPermits}
 use super::start::{WatchStart, end_of_entry};
 use super::table::{BufferSizes, NextChange, SubscriptionTable, WatchScope};
 
-/// What is remembered: under 10 MiB of changes, and half a kilobyte for each interest.
+/// Bounds the buffers to under 10 MiB of changes, plus about 512 bytes per watch scope.
 const BUFFER_SIZES: BufferSizes = BufferSizes {
     recent: 4_096,
     per_scope: 32,
 };
-/// Changes that are read and published at once.
+/// Maximum number of changes read and published per batch.
 const BATCH_SIZE: usize = 256;
-/// Rows that one look into the state for one slow watcher reads.
+/// Maximum number of audit rows read by one catch-up scan for a lagging watcher.
 const MAX_SCAN_ROWS: usize = 256;
-/// Changes that it keeps of them: a watcher that takes nothing keeps that many.
+/// Maximum number of changes returned by one scan, which bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
-/// Looks into the state at once, for all slow watchers together: they must not take the disk from everybody else.
+/// Shared by all lagging watchers, so that they cannot starve other requests of disk I/O.
 const MAX_CONCURRENT_SCANS: usize = 4;
 
-/// What has changed, for everybody who watches. Cheap to clone.
+/// Distributes applied changes to all watchers on this node. Cheap to clone.
 #[derive(Clone)]
 pub struct Feed {
     inner: Arc<Inner>,
@@ -47,16 +47,16 @@ struct Inner {
     scans: Semaphore,
 }
 
-/// What a look into the state found.
+/// The result of a catch-up scan of the store.
 pub(super) struct ScanResult {
-    /// The next changes, some of them if there are many.
+    /// The next matching changes, at most `MAX_SCAN_CHANGES`.
     pub(super) changes: VecDeque<Arc<Change>>,
-    /// Everything wanted up to here is among them.
+    /// `changes` includes every match up to this position.
     pub(super) until: AuditPosition,
 }
 
 impl Feed {
-    /// A feed of `state`, and the task that fills it until `stop`.
+    /// Returns a feed and the future that fills it until `stop` is cancelled. The caller must spawn the future.
     pub fn new(state: StateReader, stop: CancellationToken) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let applied = state.applied().map_or(0, |position| position.index);
         let inner = Inner {
@@ -72,34 +72,31 @@ impl Feed {
         (feed.clone(), feed.run(stop))
     }
 
-    /// With other limits than the default ones.
     #[must_use]
     pub fn with_limits(self, limits: WatchLimits) -> Self {
         Self { limits, ..self }
     }
 
-    /// How many may watch.
     pub fn limits(&self) -> WatchLimits {
         self.limits
     }
 
-    /// A place to watch from, for `principal`.
+    /// Reserves a watch for `principal`. Fails if the node's or the principal's limit is reached.
     pub fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
         self.inner.permits.try_acquire(principal, self.limits)
     }
 
-    /// How many watch.
+    /// The number of open watches.
     pub fn watchers(&self) -> usize {
         self.inner.permits.in_use()
     }
 
-    /// Looks up where a watch begins; none asks for now.
+    /// Resolves a client's resume position to a start point. `None` starts at the current position.
     pub async fn start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
         self.read_blocking(move |state| state.read(|view| WatchStart::find(view, requested)))
             .await
     }
 
-    /// The state that the changes are of.
     pub fn state(&self) -> &StateReader {
         &self.inner.state
     }
@@ -124,7 +121,7 @@ impl Feed {
         self.inner.table.lock().caught_up_position(scope, position)
     }
 
-    /// The changes behind `after` by a look into the state.
+    /// Reads the matching changes after position `after` from the store.
     pub(super) async fn scan(
         &self,
         scope: WatchScope,
@@ -135,12 +132,12 @@ impl Feed {
             .await
     }
 
-    /// Reads the state on a thread of its own, a few at a time.
+    /// Runs `read` on a blocking thread, at most `MAX_CONCURRENT_SCANS` at a time.
     async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&StateReader) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ReadError> {
-        // It is never closed.
+        // The semaphore is never closed.
         let _permit = self.inner.scans.acquire().await;
         let state = self.inner.state.clone();
         let result = tokio::task::spawn_blocking(move || read(&state)).await;

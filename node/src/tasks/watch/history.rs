@@ -1,4 +1,4 @@
-//! Past changes, read from the state.
+//! Reads past changes from the audit trail in the store.
 
 use std::ops::Bound;
 
@@ -6,7 +6,7 @@ use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
 use confman_store::{AuditPosition, AuditRange, FilterAction, Order, Page, ReadError, SnapshotView};
 
-/// Up to `limit` events of `namespace` and those below it, oldest first.
+/// Returns up to `limit` audit events of `namespace` and its descendants, oldest first.
 pub(super) fn events(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
@@ -23,7 +23,7 @@ pub(super) fn events(
     view.audit_below(namespace, range, |_| FilterAction::Keep)
 }
 
-/// Last applied log index.
+/// Returns the last applied log index, or 0.
 pub(super) fn applied_index(view: &SnapshotView<'_>) -> u64 {
     view.applied().map_or(0, |position| position.index)
 }

@@ -1,4 +1,5 @@
-//! Hears that something has happened where a namespace inherits from, and not what: for those who look into the state then.
+//! Signals that a namespace or one of its ancestors has changed, without saying how. For callers that reread the state
+//! on each signal.
 
 use confman_core::ids::NamespacePath;
 use futures::future::select_all;
@@ -8,7 +9,7 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 use super::table::WatchScope;
 
-/// Listens to a namespace and all above it.
+/// A subscription to changes in a namespace and all its ancestors.
 pub struct Listener {
     feed: Feed,
     scopes: Vec<WatchScope>,
@@ -17,7 +18,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Hears everything that happens from now on.
+    /// Subscribes to changes from now on.
     pub fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
         let scopes: Vec<_> = namespace
             .self_and_ancestors()
@@ -35,7 +36,7 @@ impl Listener {
         }
     }
 
-    /// Waits until something has happened, or perhaps has. False once nothing more comes.
+    /// Waits for a change; spurious wakeups are possible. Returns `false` once the feed is closed.
     pub async fn changed(&mut self) -> bool {
         if self.feed.is_closed() {
             return false;

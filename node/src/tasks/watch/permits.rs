@@ -1,4 +1,4 @@
-//! How many may watch at once: of all, and of one principal.
+//! Limits the number of concurrent watches, per node and per principal.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,21 +7,19 @@ use confman_api::limits::{self, Limit};
 use confman_core::principal::Principal;
 use parking_lot::Mutex;
 
-/// Why nobody more may watch.
+/// The limit that prevented a new watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchLimitExceeded {
-    /// The node has as many as it may.
+    /// The node's total limit.
     Node,
-    /// The principal has.
+    /// The per-principal limit.
     Principal,
 }
 
-/// How many streams and long polls a node allows at once.
+/// Limits on a node's concurrent watch streams and long polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WatchLimits {
-    /// In all.
     pub total: usize,
-    /// For one principal.
     pub per_principal: usize,
 }
 
@@ -35,7 +33,7 @@ impl Default for WatchLimits {
 }
 
 impl WatchLimits {
-    /// The limit behind a refusal.
+    /// Returns the exceeded limit with its configured value, for the error response.
     pub fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
         let (value, limit) = match exceeded {
             WatchLimitExceeded::Node => (self.total, limits::WATCHES),
@@ -51,11 +49,11 @@ struct WatchCounts {
     by_principal: BTreeMap<Principal, usize>,
 }
 
-/// The places of a node. Cheap to clone.
+/// Counts a node's open watches and issues permits for new ones. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchPermits(Arc<Mutex<WatchCounts>>);
 
-/// A place, free again when it is dropped.
+/// Permission for one open watch, released on drop.
 #[derive(Debug)]
 pub struct WatchPermit {
     permits: WatchPermits,
@@ -63,7 +61,6 @@ pub struct WatchPermit {
 }
 
 impl WatchPermits {
-    /// A place for `principal`.
     pub(super) fn try_acquire(
         &self,
         principal: &Principal,
@@ -85,7 +82,6 @@ impl WatchPermits {
         })
     }
 
-    /// How many are taken.
     pub(super) fn in_use(&self) -> usize {
         self.0.lock().total
     }

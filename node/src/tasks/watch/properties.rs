@@ -1,4 +1,5 @@
-//! Whatever is published and however readers come, go and dawdle: each sees every change of its interest once, in order.
+//! Property test: under any interleaving of publishes, reconnects and slow reads, each reader sees every change in its
+//! scope exactly once and in order.
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
@@ -14,15 +15,15 @@ const NAMESPACES: [&str; 5] = ["/", "/a", "/a/b", "/a-b", "/c"];
 
 #[derive(Clone, Debug)]
 enum Action {
-    /// A log entry with so many changes of a namespace.
+    /// Applies a log entry: (namespace index, number of changes).
     Apply(usize, u32),
-    /// The feed hears of everything applied so far.
+    /// Publishes everything applied so far to the table.
     Publish,
-    /// A reader takes so many changes.
+    /// Reads changes: (reader index, maximum count).
     Read(usize, usize),
-    /// A reader's connection breaks, and it comes back.
+    /// A reader disconnects and immediately reconnects.
     Reconnect(usize),
-    /// A reader stays away for a while.
+    /// A reader disconnects until its next read.
     Disconnect(usize),
 }
 
@@ -137,7 +138,7 @@ impl World {
                     reader.received.push(change.at);
                 }
                 NextChange::Lagged => {
-                    // One change from the state, or else everything is known up to what is applied.
+                    // Read one missed change from the log; if there is none, skip to the applied index.
                     let mut missed = log.iter().filter(|event| position(event) > reader.position);
                     let next = missed.find(|event| reader.scope.covers(&event.resource.namespace));
                     reader.position = next.map_or(end_of_entry(applied).max(reader.position), position);

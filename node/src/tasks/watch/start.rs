@@ -1,4 +1,5 @@
-//! Where a watch begins: after the position that was asked for, or with a reset where that position says nothing here.
+//! Decides where a watch starts: after the client's resume position, or with a reset if this node cannot resume from
+//! it.
 
 use std::ops::Bound;
 
@@ -12,7 +13,7 @@ use super::{change, history};
 
 /// Parses `INDEX` (after all of that log entry) or `INDEX.SEQ` (after that change).
 pub fn parse_position(text: &str) -> Option<AuditPosition> {
-    // Numbers without a sign.
+    // `parse` alone would accept a leading `+`.
     if !text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
         return None;
     }
@@ -25,30 +26,30 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
     }
 }
 
-/// Where a watch begins.
+/// The start point of a watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchStart {
-    /// After this position.
+    /// Resumes after this position.
     After(AuditPosition),
-    /// After this log index, with a reset: something may have been missed.
+    /// Sends a reset, since changes may have been missed, then continues after this log index.
     Reset(ResetReason, u64),
 }
 
-/// What the log has to say about a position.
+/// What the audit trail says about a requested position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct PositionInfo {
     /// Last applied index.
     applied: u64,
-    /// The position names a change.
+    /// A change exists at exactly this position.
     exists: bool,
-    /// The position is of an entry that a recovery has lost.
+    /// The position's log entry was lost in a disaster recovery.
     lost: bool,
-    /// The oldest change that is kept, if there were older ones.
+    /// The oldest retained change, if older ones have been pruned.
     oldest_kept: Option<AuditPosition>,
 }
 
 impl WatchStart {
-    /// Looks `asked` up; none asks for everything from now on.
+    /// Resolves a resume position against the audit trail. `None` starts at the current position.
     pub fn find(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
         let applied = history::applied_index(view);
         let Some(requested) = requested else {
@@ -87,7 +88,7 @@ impl WatchStart {
         }
     }
 
-    /// The position after which changes come.
+    /// The position after which changes are delivered.
     pub fn position(self) -> AuditPosition {
         match self {
             Self::After(position) => position,
@@ -96,7 +97,7 @@ impl WatchStart {
     }
 }
 
-/// The end of a log entry.
+/// Returns the position after all changes of log entry `index`.
 pub(super) fn end_of_entry(index: u64) -> AuditPosition {
     AuditPosition { index, seq: u32::MAX }
 }

@@ -1,4 +1,5 @@
-//! Who is interested in what, and the changes that were not so long ago. Only those are woken whom a change is for.
+//! The in-memory subscription table: watchers grouped by scope, and a bounded buffer of recent changes. A change wakes
+//! only the groups that it affects.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,60 +12,58 @@ use tokio::sync::watch;
 
 use super::change::Change;
 
-/// Where a watcher looks.
+/// The namespace or subtree that a watcher follows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchScope {
-    /// The namespace.
     pub namespace: NamespacePath,
-    /// Whether those below it count.
+    /// Whether descendant namespaces are included.
     pub recursive: bool,
 }
 
 impl WatchScope {
-    /// True if a change in `namespace` is in it.
+    /// Whether `namespace` is within this scope.
     pub fn covers(&self, namespace: &NamespacePath) -> bool {
         self.namespace == *namespace || self.recursive && namespace.is_below(&self.namespace)
     }
 }
 
-/// Bounds of what is remembered.
+/// Capacity limits of a `SubscriptionTable`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BufferSizes {
-    /// Changes in all.
+    /// Maximum number of buffered changes across all scopes.
     pub(super) recent: usize,
-    /// Places of changes for those with one interest.
+    /// Maximum number of change positions buffered per scope.
     pub(super) per_scope: usize,
 }
 
-/// What there is for a watcher.
+/// The result of polling the table for a watcher's next change.
 #[derive(Debug)]
 pub(super) enum NextChange {
-    /// This change comes next.
     Change(Arc<Change>),
-    /// It is not remembered what comes next: look into the state.
+    /// The next change may not be in the buffer, so the watcher must catch up from the store.
     Lagged,
-    /// Nothing yet.
+    /// The watcher is up to date.
     Pending,
-    /// Nothing more ever.
+    /// The feed has shut down.
     Closed(ClosedReason),
 }
 
-/// Everybody with the same interest.
+/// The watchers that share one scope.
 #[derive(Debug)]
 struct WatcherGroup {
     watchers: usize,
     notifier: watch::Sender<()>,
-    /// Places of the last changes for them, oldest first.
+    /// Positions of the most recent changes in the scope, oldest first.
     positions: VecDeque<AuditPosition>,
-    /// Every change for them behind this place is in `waiting`.
+    /// `positions` contains every change in the scope after this position.
     complete_after: AuditPosition,
 }
 
-/// Interests and recent changes.
+/// The subscribed scopes and the buffer of recent changes.
 #[derive(Debug)]
 pub(super) struct SubscriptionTable {
     sizes: BufferSizes,
-    /// Everything up to here was published.
+    /// All changes up to this position have been published.
     head: AuditPosition,
     recent: VecDeque<Arc<Change>>,
     groups: BTreeMap<WatchScope, WatcherGroup>,
@@ -72,7 +71,7 @@ pub(super) struct SubscriptionTable {
 }
 
 impl SubscriptionTable {
-    /// Nobody watches; everything up to `head` is history.
+    /// Creates an empty table. Changes up to `head` are available only from the store.
     pub(super) fn new(sizes: BufferSizes, head: AuditPosition) -> Self {
         Self {
             sizes,
@@ -83,22 +82,21 @@ impl SubscriptionTable {
         }
     }
 
-    /// Everything up to here was published.
+    /// The position up to which all changes have been published.
     pub(super) fn head(&self) -> AuditPosition {
         self.head
     }
 
-    /// True if nobody watches.
+    /// Whether there are no watchers.
     pub(super) fn is_idle(&self) -> bool {
         self.groups.is_empty()
     }
 
-    /// True if nothing more comes for anybody.
     pub(super) fn is_closed(&self) -> bool {
         self.closed.is_some()
     }
 
-    /// One more watcher; what it gets tells it when to look again.
+    /// Adds a watcher. The returned receiver signals when to call `next` again.
     pub(super) fn subscribe(&mut self, scope: &WatchScope) -> watch::Receiver<()> {
         let head = self.head;
         let group = self.groups.entry(scope.clone()).or_insert_with(|| WatcherGroup {
@@ -111,7 +109,6 @@ impl SubscriptionTable {
         group.notifier.subscribe()
     }
 
-    /// One watcher less.
     pub(super) fn unsubscribe(&mut self, scope: &WatchScope) {
         let Some(group) = self.groups.get_mut(scope) else {
             return;
@@ -125,8 +122,8 @@ impl SubscriptionTable {
         }
     }
 
-    /// Everything up to `head` has happened, and `events` of it behind the last head. Gives whom to wake, once the table
-    /// is not locked any more.
+    /// Buffers `events`, the changes since the previous head, and advances to `head`. Returns the notifiers to signal
+    /// after the table's lock is released.
     pub(super) fn publish(&mut self, events: &[AuditEvent], head: AuditPosition) -> Vec<watch::Sender<()>> {
         let mut touched = BTreeMap::new();
         for event in events {
@@ -139,7 +136,7 @@ impl SubscriptionTable {
     fn add(&mut self, event: &AuditEvent, touched: &mut BTreeMap<WatchScope, watch::Sender<()>>) {
         let namespace = &event.resource.namespace;
         if ChangeKind::of(event.action) == ChangeKind::Governance {
-            // Whoever watches here or below may have lost the right to.
+            // A governance change may revoke the access of watchers at or below this namespace.
             for (scope, group) in self.groups.range(at_or_after(namespace)) {
                 if !scope.namespace.as_str().starts_with(namespace.as_str()) {
                     break;
@@ -174,7 +171,7 @@ impl SubscriptionTable {
         }
     }
 
-    /// What comes after `position` for somebody who has joined with `interest`.
+    /// Returns the next change after `position` for a watcher subscribed to `scope`.
     pub(super) fn next(&self, scope: &WatchScope, position: AuditPosition) -> NextChange {
         if let Some(reason) = self.closed {
             return NextChange::Closed(reason);
@@ -192,7 +189,7 @@ impl SubscriptionTable {
         }
     }
 
-    /// Up to where there is nothing more for somebody who was told everything up to `position`.
+    /// Returns how far a watcher at `position` can advance without missing a change in `scope`.
     pub(super) fn caught_up_position(&self, scope: &WatchScope, position: AuditPosition) -> AuditPosition {
         match self.next(scope, position) {
             NextChange::Pending => self.head.max(position),
@@ -200,7 +197,7 @@ impl SubscriptionTable {
         }
     }
 
-    /// Ends everybody's watch. Gives whom to wake.
+    /// Closes all watches. Returns the notifiers to signal.
     pub(super) fn close(&mut self, reason: ClosedReason) -> Vec<watch::Sender<()>> {
         self.closed.get_or_insert(reason);
         self.groups.values().map(|group| group.notifier.clone()).collect()
@@ -226,7 +223,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// A published value, or with no key an updated namespace.
+    /// Builds a publish event, or a namespace update if `key` is `None`.
     pub(in crate::tasks::watch) fn event(index: u64, seq: u32, namespace: &str, key: Option<&str>) -> AuditEvent {
         let action = match key {
             Some(_) => AuditAction::ConfigPublished,
@@ -373,7 +370,7 @@ pub(super) mod tests {
             "11 is forgotten"
         );
         assert_eq!(next_at(&table, &own, at(11, 0)), Some(at(12, 0)));
-        // Others push its changes out of what is remembered in all.
+        // Changes in another scope evict this scope's changes from the shared buffer.
         table.subscribe(&watch_scope("/b", false));
         for index in 14..18 {
             publish(&mut table, event(index, 0, "/b", Some("key")));

@@ -1,4 +1,5 @@
-//! One watcher: its place in the log, and what comes next. Each change once, in order, however slow it is.
+//! A single watcher's cursor over the feed. It yields each change exactly once and in order, however slow the consumer
+//! is.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -13,25 +14,24 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 use super::table::{NextChange, WatchScope};
 
-/// What a watcher is told.
+/// The result of `Watcher::next`.
 #[derive(Debug)]
 pub enum WatcherEvent {
-    /// The next change.
     Change(Arc<Change>),
-    /// It was woken for no change of its own: perhaps its rights have changed.
+    /// Woken without a change to deliver. The watcher's permissions may have changed.
     Woken,
-    /// Nothing more comes.
+    /// The watch has ended.
     Closed(ClosedReason),
 }
 
-/// Follows the changes of one interest.
+/// Yields the changes in one scope that match a filter.
 pub struct Watcher {
     feed: Feed,
     scope: WatchScope,
     filter: Filter,
-    /// Everything up to here was given out.
+    /// All changes up to this position have been yielded.
     position: AuditPosition,
-    /// What was read from the state and not given out yet, and how far that was.
+    /// Changes from a catch-up scan that have not been yielded yet. The scan covered up to `backlog_until`.
     backlog: VecDeque<Arc<Change>>,
     backlog_until: AuditPosition,
     notification: watch::Receiver<()>,
@@ -39,7 +39,7 @@ pub struct Watcher {
 }
 
 impl Feed {
-    /// Watches from behind `position` on.
+    /// Starts a watch that yields the changes after `position`.
     pub fn watch(&self, permit: WatchPermit, scope: WatchScope, filter: Filter, position: AuditPosition) -> Watcher {
         Watcher::new(self.clone(), permit, scope, filter, position)
     }
@@ -60,25 +60,23 @@ impl Watcher {
         }
     }
 
-    /// The feed that it follows.
     pub fn feed(&self) -> &Feed {
         &self.feed
     }
 
-    /// Which changes it wants.
     pub fn filter(&self) -> &Filter {
         &self.filter
     }
 
-    /// Where it looks.
     pub fn interest(&self) -> &WatchScope {
         &self.scope
     }
 
-    /// The last log index up to which everything was given out, also what is not of its interest.
+    /// The highest log index up to which every matching change has been yielded. Also advances past entries outside the
+    /// watcher's scope.
     pub fn seen_index(&self) -> u64 {
         let AuditPosition { index, seq } = self.feed.caught_up_position(&self.scope, self.position);
-        // More may have happened in the same log entry.
+        // The entry is complete only if the position is at its end.
         if seq == u32::MAX {
             index
         } else {
@@ -86,7 +84,7 @@ impl Watcher {
         }
     }
 
-    /// Waits for what comes next. May be dropped and called again: nothing is lost.
+    /// Waits for the next event. Cancel safe: dropping the future loses no change.
     pub async fn next(&mut self) -> WatcherEvent {
         loop {
             if let Some(change) = self.backlog.pop_front() {
@@ -94,7 +92,7 @@ impl Watcher {
                 return WatcherEvent::Change(change);
             }
             self.position = self.position.max(self.backlog_until);
-            // What happens from here on wakes.
+            // Mark as seen before polling, so that any later change wakes the wait below.
             self.notification.borrow_and_update();
             match self.feed.next(&self.scope, self.position) {
                 NextChange::Change(change) => {

@@ -1,25 +1,24 @@
-//! Which addresses a webhook may connect to: the public Internet, and what the operator of the cluster opened.
+//! SSRF protection: webhooks may connect only to the public Internet and to networks that the administrator allows.
 //!
-//! The rule looks at the address that is about to be connected to, never at a name, so that a name that resolves to
-//! something else a second later (DNS rebinding) gains nothing.
+//! The rules check the IP address about to be dialled, never the host name, which defeats DNS rebinding.
 
 use std::net::{IpAddr, Ipv6Addr};
 
 use confman_core::webhook::{AddressClass, Network, classify};
 
-/// Which addresses are connected to.
+/// The addresses that webhooks may connect to.
 #[derive(Clone, Debug, Default)]
 pub struct AddressRules {
-    /// Internal networks that are open, e.g. for receivers in the same Kubernetes cluster. Wins over `own`.
+    /// Internal networks to allow, e.g. for receivers in the same Kubernetes cluster. Overrides `own`.
     pub allowed: Vec<Network>,
-    /// Networks of the own cluster that are not told by their address, e.g. public addresses of its machines.
+    /// Public ranges that belong to the cluster and are treated as internal, e.g. its machines' public addresses.
     pub own: Vec<Network>,
-    /// Loopback is open: `dev` only.
+    /// Allows loopback addresses. Set only in `dev` mode.
     pub allow_loopback: bool,
 }
 
 impl AddressRules {
-    /// May a webhook connect to `address`?
+    /// Whether a webhook may connect to `address`.
     pub fn permit(&self, address: IpAddr) -> bool {
         let (address, reach) = classify(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));
@@ -31,7 +30,7 @@ impl AddressRules {
         }
     }
 
-    /// Whether `address` is on the Internet. Any other would mean a different host to a proxy in another network.
+    /// Whether `address` is on the Internet. Only such addresses mean the same host to a proxy in another network.
     pub fn is_external(&self, address: IpAddr) -> bool {
         let (address, reach) = classify(address);
         reach == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))

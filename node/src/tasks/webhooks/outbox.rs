@@ -1,4 +1,4 @@
-//! The replicated outbox as the sender sees it: what waits, what it is about, and where results are written.
+//! Access to the replicated webhook outbox: reads pending deliveries and their events, and records attempt results.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -20,43 +20,38 @@ pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
 
-/// Most keys of a request whose values a message shows.
+/// Maximum number of a request's changed keys shown in a message.
 const MAX_CHANGE_LINES: usize = 10;
 
-/// Why the outbox cannot be used.
+/// An error reading the outbox or recording a result.
 #[derive(Debug, thiserror::Error)]
 pub enum OutboxError {
-    /// The state cannot be read.
     #[error("the state cannot be read")]
     Read(#[from] ReadError),
-    /// A delivery names an event that is not in the state.
+    /// The delivery's audit event does not exist.
     #[error("event {event_id} of a delivery is not in the audit trail")]
-    NoEvent {
-        /// Its id.
-        event_id: String,
-    },
-    /// There is no cluster yet.
+    NoEvent { event_id: String },
     #[error("the cluster is not initialised")]
     NoCluster,
-    /// The result is not written.
+    /// Proposing the result failed.
     #[error("the result is not written")]
     Propose(#[from] ProposeError),
-    /// No randomness for the next pause.
+    /// Generating the retry jitter failed.
     #[error("there is no randomness")]
     Random(#[from] getrandom::Error),
-    /// The runtime is going down.
+    /// The runtime is shutting down.
     #[error("the process is stopping")]
     Stopping,
 }
 
-/// What waits.
+/// A summary of the pending deliveries.
 #[derive(Default)]
 pub struct PendingDeliveries {
-    /// The delivery of each target that is due first: a target has one attempt at a time.
+    /// The earliest delivery of each target. Only one is needed, since a target has one attempt in flight at a time.
     pub first: BTreeMap<Target, Delivery>,
-    /// How many deliveries there are.
+    /// Total number of pending deliveries.
     pub count: u64,
-    /// Time of the last event: deliveries are due by that clock, and the one of this node may be behind it.
+    /// Time of the latest audit event. Deliveries are scheduled by that clock, which may be ahead of this node's.
     pub latest: Timestamp,
 }
 
@@ -75,7 +70,7 @@ impl PendingDeliveries {
         }
     }
 
-    /// What is due at `now`, the longest overdue first.
+    /// Returns the deliveries due at `now`, most overdue first.
     pub fn due(self, now: Timestamp) -> Vec<Delivery> {
         let now = now.max(self.latest);
         let first = self.first.into_values();
@@ -85,7 +80,7 @@ impl PendingDeliveries {
     }
 }
 
-/// Reads and writes deliveries. Cheap to clone.
+/// Reads deliveries from the local state and records their results through Raft. Cheap to clone.
 #[derive(Clone)]
 pub struct Outbox {
     state: StateReader,
@@ -94,7 +89,6 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// The outbox in `state`; results are written by `proposer`.
     pub fn new(state: StateReader, reader: Reader, proposer: Proposer) -> Self {
         Self {
             state,
@@ -103,22 +97,22 @@ impl Outbox {
         }
     }
 
-    /// Waits until what earlier leaders have recorded is applied here, so that as little as can be is sent twice.
+    /// Waits until the results recorded by earlier leaders are applied locally, to minimise duplicate deliveries.
     pub async fn catch_up(&self) {
         if let Err(error) = self.reader.wait_for(Consistency::Linearizable).await {
             tracing::info!(%error, "webhooks begin without having caught up");
         }
     }
 
-    /// Follows what is applied: any of it may be a new delivery.
+    /// Watches the applied log position, since any entry may add a delivery.
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.state.watch_applied()
     }
 
-    /// What waits now. Takes time in proportion to the outbox, on a thread of its own.
+    /// Scans the whole outbox on a blocking thread, in time proportional to its size.
     ///
     /// # Errors
-    /// The state cannot be read.
+    /// Fails if the state cannot be read.
     pub async fn pending(&self) -> Result<PendingDeliveries, OutboxError> {
         let state = self.state.clone();
         let reading = tokio::task::spawn_blocking(move || {
@@ -132,17 +126,17 @@ impl Outbox {
         reading.await.map_err(|_| OutboxError::Stopping)?
     }
 
-    /// The target of `delivery` as it is configured now.
+    /// Returns the current configuration of the delivery's target, or `None` if it was removed.
     pub fn target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
         let namespace = self.state.namespace(&delivery.namespace)?;
         let mut targets = namespace.settings.webhooks.iter();
         targets.find(|target| target.name == delivery.target).cloned()
     }
 
-    /// What `delivery` is about.
+    /// Loads the details of the event that `delivery` announces.
     ///
     /// # Errors
-    /// The state cannot be read, or does not have the event.
+    /// Fails if the state cannot be read or lacks the event.
     pub fn facts(&self, delivery: &Delivery) -> Result<EventFacts, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.event(&delivery.event_id)?;
@@ -172,10 +166,10 @@ impl Outbox {
         page.items.into_iter().next().ok_or_else(missing)
     }
 
-    /// Writes what came of one more attempt for `delivery`; only as leader.
+    /// Proposes the result of an attempt. Call only on the leader.
     ///
     /// # Errors
-    /// It is not written, or not known to be.
+    /// Fails if the result was not committed or its outcome is unknown.
     pub async fn record(&self, delivery: &Delivery, result: DeliveryResult) -> Result<(), OutboxError> {
         let command = Command::RecordDelivery(RecordDelivery {
             delivery_id: delivery.id.clone(),
@@ -188,7 +182,7 @@ impl Outbox {
     }
 }
 
-/// The first changes of the request that `event` is about, if it is about one.
+/// Summarises the first changes of the event's publish request. Empty if the event has no request.
 fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<String>, ReadError> {
     let request = event.workflow.as_ref().map(|it| view.request(&it.request_id));
     let Some(request) = request.transpose()?.flatten() else {
@@ -205,7 +199,7 @@ fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<Strin
     lines.collect()
 }
 
-/// The place of an audit event by its id, `evt_INDEX_SEQ`.
+/// Parses an audit event ID of the form `evt_INDEX_SEQ`.
 fn parse_event_id(event_id: &str) -> Option<AuditPosition> {
     let (index, seq) = event_id.strip_prefix("evt_")?.split_once('_')?;
     Some(AuditPosition {

@@ -1,4 +1,5 @@
-//! What a webhook says: facts about one event, never a secret and never what a person wrote as a comment.
+//! Builds webhook bodies in the generic, Slack and Teams formats. A body describes one event and never contains a
+//! secret or a user's comment.
 
 mod generic;
 mod slack;
@@ -10,46 +11,41 @@ use confman_core::principal::Principal;
 use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
-/// Longest text of one fact in a message for people, in characters.
+/// Maximum length of one field in a Slack or Teams message.
 const MAX_FACT_CHARS: usize = 256;
 const CHANGE_LABEL: &str = "Change";
 const LINK_TEXT: &str = "Open the request";
 
-/// The facts of one event.
+/// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventFacts {
-    /// What happened.
     pub event: WebhookEvent,
-    /// Id of the audit event that says the same.
+    /// ID of the corresponding audit event.
     pub event_id: String,
-    /// When, RFC 3339.
+    /// RFC 3339 timestamp.
     pub time: String,
-    /// Which cluster.
     pub cluster_id: String,
-    /// Config namespace of the key.
     pub namespace: String,
-    /// The key.
     pub key: Option<String>,
-    /// How many keys a change set changes, in place of `key` and `version`.
+    /// Number of keys in a change set. If set, `key` and `version` are `None`.
     pub keys: Option<u32>,
-    /// The version that went live.
+    /// The version number that was published.
     pub version: Option<u64>,
-    /// The publish request.
     pub request_id: Option<String>,
-    /// Its state after the event.
+    /// The request's state after the event.
     pub state: Option<String>,
-    /// Who did it.
+    /// The principal that caused the event.
     pub actor: String,
-    /// Digest of what was asked for: what reviewers approve; of the value where there was no request.
+    /// The request's digest, which reviewers approve, or the value's digest if there was no request.
     pub digest: Option<String>,
-    /// Why Confman itself undid or ended a request.
+    /// The reason, if Confman itself undid or rejected the request.
     pub cause: Option<String>,
-    /// `KEY: OLD → NEW` for the first keys of a request, if the target takes values.
+    /// `KEY: OLD → NEW` for the request's first keys, if the target is configured to receive values.
     pub changes: Vec<String>,
 }
 
 impl EventFacts {
-    /// The facts of `audited`, told as `event`.
+    /// Extracts the details of `audit_event`, to be announced as `event`.
     pub fn of(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
         let workflow = audit_event.workflow.as_ref();
         let keys = workflow.and_then(|workflow| workflow.set_size);
@@ -82,12 +78,12 @@ impl EventFacts {
         }
     }
 
-    /// The body for a target of `format`, JSON in UTF-8.
+    /// Renders the JSON body for `format`.
     pub fn body(&self, format: WebhookFormat) -> Vec<u8> {
         self.body_with_link(format, None)
     }
 
-    /// The same, where messages to people link to the request in the console at the origin `console`.
+    /// Like `body`, but Slack and Teams messages link to the request in the console at origin `console`.
     pub(crate) fn body_with_link(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
         let request = console.zip(self.request_id.as_deref());
         let link = request.map(|(console, id)| format!("{console}/ui/requests/{id}"));
@@ -99,7 +95,7 @@ impl EventFacts {
         body.to_string().into_bytes()
     }
 
-    /// One line for people, without anything that a person chose.
+    /// A fixed headline that contains no user input.
     fn title(&self) -> &'static str {
         match self.event {
             WebhookEvent::Submitted => "A publish request waits for review",
@@ -115,7 +111,7 @@ impl EventFacts {
         }
     }
 
-    /// Name and text of each fact for people, bounded, without characters that hide or turn others around.
+    /// Returns labelled fields for chat messages, truncated and with invisible or bidirectional characters replaced.
     fn labelled_fields(&self) -> Vec<(&'static str, String)> {
         let version = self.version.map(|version| version.to_string());
         let keys = self.keys.map(|keys| keys.to_string());
@@ -141,7 +137,7 @@ impl EventFacts {
     }
 }
 
-/// The origin in `--console-url`, which may end with `/ui/`.
+/// Parses `--console-url` into an origin. A trailing `/ui/` is allowed.
 pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
     let origin = text.trim_end_matches('/');
     let origin = origin
@@ -157,7 +153,7 @@ pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
         .ok_or("expected a URL without a path, such as https://confman.example.com")
 }
 
-/// `text` cut to [`MAX_FACT_CHARS`], with control and direction characters replaced.
+/// Truncates `text` to [`MAX_FACT_CHARS`] and replaces control and bidirectional characters.
 fn sanitize(text: &str) -> String {
     let replace_hidden = |character: char| {
         let is_hidden = character.is_control() || is_invisible(character);
@@ -253,7 +249,7 @@ mod tests {
         }
     }
 
-    /// Every string in `value`, with the object that holds it.
+    /// Collects every string in `value`, paired with its parent object.
     fn collect_strings<'a>(value: &'a Value, found: &mut Vec<(&'a Value, &'a str)>) {
         match value {
             Value::Array(items) => items.iter().for_each(|item| collect_strings(item, found)),

@@ -1,4 +1,4 @@
-//! From the host of a URL to addresses, once for each attempt.
+//! DNS resolution of webhook hosts, done afresh for each attempt.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,33 +9,31 @@ pub use crate::compat::tasks_webhooks_resolve::*;
 use confman_core::webhook::WebhookHost;
 use tokio::sync::Semaphore;
 
-/// Most look-ups at once: one that hangs in the system's resolver holds a thread, whatever time limit is set on it.
+/// Bounded because a lookup that hangs in the system resolver occupies a thread regardless of any timeout.
 const MAX_CONCURRENT_LOOKUPS: usize = 16;
 
-/// Who knows the addresses of names.
+/// Resolves host names to IP addresses.
 #[derive(Clone)]
 pub enum DnsResolver {
-    /// The system's resolver.
     System(SystemResolver),
-    /// Exactly these.
+    /// A static table, for tests.
     Fixed(BTreeMap<String, Vec<IpAddr>>),
 }
 
-/// The system's resolver. Cheap to clone.
+/// The operating system's resolver, with bounded concurrency. Cheap to clone.
 #[derive(Clone)]
 pub struct SystemResolver {
     permits: Arc<Semaphore>,
 }
 
 impl DnsResolver {
-    /// The system's resolver.
     pub fn system() -> Self {
         Self::System(SystemResolver {
             permits: Arc::new(Semaphore::new(MAX_CONCURRENT_LOOKUPS)),
         })
     }
 
-    /// Every address of `host`; an error or nothing where there is none.
+    /// Resolves `host`. An unknown name yields an error or an empty list.
     pub async fn addresses(&self, host: WebhookHost<'_>) -> io::Result<Vec<IpAddr>> {
         match (host, self) {
             (WebhookHost::Address(address), _) => Ok(vec![address]),
@@ -47,8 +45,8 @@ impl DnsResolver {
 }
 
 impl SystemResolver {
-    /// The name is absolute: in a pod, search domains would let whoever owns the Kubernetes namespace `com` answer for
-    /// `example.com`.
+    /// Resolves `name` as a fully qualified name. In a pod, search domains would otherwise let the owner of the
+    /// Kubernetes namespace `com` answer for `example.com`.
     async fn look_up(&self, name: &str) -> io::Result<Vec<IpAddr>> {
         let permit = Arc::clone(&self.permits)
             .acquire_owned()
@@ -56,7 +54,7 @@ impl SystemResolver {
             .map_err(io::Error::other)?;
         let absolute = format!("{name}.");
         let lookup = tokio::task::spawn_blocking(move || {
-            // The place is free when the thread is, not when somebody has stopped waiting for it.
+            // Hold the permit until the thread finishes, even if the caller stops waiting.
             let _permit = permit;
             let found = (absolute.as_str(), 0).to_socket_addrs()?;
             Ok(found.map(|address| address.ip()).collect())

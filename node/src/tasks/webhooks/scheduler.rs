@@ -1,6 +1,7 @@
-//! Which due deliveries start now: one at a time for each target, a few for each namespace, never all for one top-level
-//! namespace, and nothing for a while to a target that has just failed or was slow. So a slow or dead receiver delays its
-//! own messages alone.
+//! Decides which due deliveries start now, so that a slow or dead receiver delays only its own messages.
+//!
+//! Each target has one attempt in flight and each namespace a few, and no top-level namespace can take every slot. A
+//! target that failed or responded slowly is backed off.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,36 +10,34 @@ pub use crate::compat::tasks_webhooks_scheduler::*;
 use confman_core::ids::NamespacePath;
 use confman_core::webhook::{Delivery, TargetName};
 
-/// Most attempts at once.
 pub const MAX_CONCURRENT_ATTEMPTS: usize = 64;
-/// Most attempts at once for the targets of one namespace.
+/// Maximum number of concurrent attempts for the targets of one namespace.
 pub const MAX_PER_NAMESPACE: usize = 8;
-/// Rest after the first failure in a row; doubles with each further one. Who takes as long for an answer rests as long as
-/// it took.
+/// Backoff after the first failure; doubles with each consecutive one. A success that takes at least this long is
+/// followed by a backoff of the same duration.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
-/// Longest rest.
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
 
-/// A target, by where it is configured.
+/// Identifies a webhook target by namespace and name.
 pub type Target = (NamespacePath, TargetName);
 
-/// The state of every target that is not simply well.
+/// Tracks the targets that have an attempt in flight or are backing off.
 #[derive(Debug, Default)]
 pub struct DeliveryScheduler {
-    /// Since when.
+    /// Start time of each attempt in flight.
     in_flight: BTreeMap<Target, Instant>,
     backoffs: BTreeMap<Target, Backoff>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Backoff {
-    /// Failures; none of a target that was only slow.
+    /// Zero if the target was merely slow.
     consecutive_failures: u32,
     until: Instant,
 }
 
 impl DeliveryScheduler {
-    /// Takes out of `due` what starts at `now`, in its order, and marks it as started.
+    /// Returns the deliveries in `due` that may start at `now`, in order, and marks them as in flight.
     pub fn start(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> {
         let mut started = Vec::new();
         for delivery in due {
@@ -57,7 +56,7 @@ impl DeliveryScheduler {
     fn can_start(&self, target: &Target, now: Instant) -> bool {
         let busy = || self.in_flight.keys().map(|(namespace, _)| namespace);
         let in_namespace = busy().filter(|namespace| **namespace == target.0).count();
-        // Whoever has a subtree can make any number of namespaces in it. It may have as many places as it leaves free.
+        // A subtree's admin can create any number of namespaces, so a subtree gets only as many slots as remain free.
         let top = target.0.segments().next();
         let in_subtree = busy().filter(|namespace| namespace.segments().next() == top).count();
         let is_backing_off = self.backoffs.get(target).is_some_and(|backoff| backoff.until > now);
@@ -67,7 +66,7 @@ impl DeliveryScheduler {
             && in_subtree < MAX_CONCURRENT_ATTEMPTS.saturating_sub(self.in_flight.len())
     }
 
-    /// An attempt for `target` has ended at `now`, well or not, and its result is written.
+    /// Frees the slot of `target` and updates its backoff. Call after the attempt's result has been recorded.
     pub fn ended(&mut self, target: &Target, succeeded: bool, now: Instant) {
         let started = self.in_flight.remove(target);
         let elapsed = started.map_or(Duration::ZERO, |started| now.saturating_duration_since(started));
@@ -95,7 +94,7 @@ impl DeliveryScheduler {
         }
     }
 
-    /// Number of attempts under way.
+    /// Number of attempts in flight.
     pub fn busy(&self) -> usize {
         self.in_flight.len()
     }
@@ -108,14 +107,13 @@ impl DeliveryScheduler {
             .count()
     }
 
-    /// Forgets targets that are well again or gone: those that have rested for long and have nothing `pending`.
+    /// Drops the expired backoffs of targets that have no `pending` delivery.
     pub fn forget_all_but(&mut self, pending: &BTreeMap<Target, Delivery>, now: Instant) {
         self.backoffs
             .retain(|target, backoff| backoff.until > now || pending.contains_key(target));
     }
 }
 
-/// The target of `delivery`.
 pub fn target_of(delivery: &Delivery) -> Target {
     (delivery.namespace.clone(), delivery.target.clone())
 }

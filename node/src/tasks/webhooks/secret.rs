@@ -1,15 +1,16 @@
-//! The file of a target's secrets, and the signature of Standard Webhooks 1.0 made with them.
+//! Parses a webhook target's secret file and signs messages according to Standard Webhooks 1.0.
 //!
 //! ```text
 //! namespace: /teams/payments
 //! whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr
 //! token: T0001/B0001/XXXXXXXX
 //! ```
-//! `namespace` is required: the secret serves targets of that namespace and those below, so that nobody can have
-//! messages signed with the secret of another team. With `only` in its place it serves that namespace alone. Up to four
-//! `whsec_` lines sign, each on its own, so that a receiver can change from one to the next. `token` stands for `{secret}`
-//! in URL and headers, always for targets of that namespace alone: who governs one below could send it anywhere. Lines
-//! `ca: BASE64` are the certificates of those that vouch for the receiver, where not everybody knows them.
+//!
+//! - `namespace` (required) limits the file to that subtree, so that no team can sign with another's secret.
+//! - `only`, in place of `namespace`, excludes the descendants.
+//! - Up to four `whsec_` keys each produce a signature, so that receivers can rotate keys.
+//! - `token` replaces `{secret}` in the URL and headers. Descendants never get it: their admins could leak it.
+//! - `ca: BASE64` lines give the CA certificates for a receiver that is not publicly trusted.
 
 use std::path::Path;
 
@@ -22,50 +23,43 @@ use ring::hmac;
 use rustls::RootCertStore;
 use tokio::io::AsyncReadExt as _;
 
-/// Longest file that is read, in bytes.
 pub const MAX_FILE_BYTES: u64 = 16 * 1024;
-/// Most keys that sign at once.
+/// Maximum number of signing keys per file.
 pub const MAX_KEYS: usize = 4;
-/// Sizes of a key in bytes.
+/// Allowed length of a signing key.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
-/// Longest token in bytes.
 const MAX_TOKEN_BYTES: usize = 1024;
 
-/// Why a secret cannot be used. Never repeats what is in the file.
+/// An error loading a webhook secret. Messages never quote the file's contents.
 #[derive(Debug, thiserror::Error)]
 pub enum WebhookSecretError {
-    /// No folder of secrets is set.
     #[error("no webhook secrets directory is set")]
     NoFolder,
-    /// The file is missing or cannot be read.
     #[error("the file cannot be read")]
     Read(#[from] std::io::Error),
-    /// Longer than [`MAX_FILE_BYTES`].
     #[error("the file has more than {MAX_FILE_BYTES} bytes")]
     TooLong,
-    /// Not of the form above.
+    /// A line is malformed.
     #[error("line {line}: {detail}")]
     Line {
-        /// Which line, from 1.
+        /// 1-based line number.
         line: usize,
-        /// What is wrong.
         detail: &'static str,
     },
-    /// No line `namespace: …`.
     #[error("there is no line \"namespace: …\" or \"only: …\"")]
     NoNamespace,
-    /// It is for another namespace.
+    /// The target's namespace is outside the file's scope.
     #[error("the secret is for another namespace")]
     OtherNamespace,
-    /// Nothing to sign with.
+    /// The target's format requires a signing key, but the file has none.
     #[error("there is no line \"whsec_…\" to sign with")]
     NoKey,
-    /// The URL or a header wants a token.
+    /// The URL or a header contains `{secret}`, but no token is available.
     #[error("the target has {{secret}}, and there is no line \"token: …\" in a file for its own namespace")]
     NoToken,
 }
 
-/// What a secret file holds. Has no `Debug`, so that it cannot be logged.
+/// The contents of a webhook secret file. Does not implement `Debug`, so that it cannot be logged.
 pub struct WebhookSecrets {
     namespace: NamespacePath,
     includes_descendants: bool,
@@ -75,11 +69,11 @@ pub struct WebhookSecrets {
 }
 
 impl WebhookSecrets {
-    /// Reads the file `source` of `folder`, anew for each attempt, so that a changed secret counts at once.
+    /// Reads the file `source` in `dir`. Called for each attempt, so that updates take effect immediately. The token is
+    /// withheld if the file belongs to an ancestor of `namespace`.
     ///
     /// # Errors
-    /// [`WebhookSecretError`]; a file that is for another namespace than `namespace` or one above it is refused too. One for a
-    /// namespace above has no token here.
+    /// Fails if the file is unreadable or invalid, or does not apply to `namespace`.
     pub async fn load(
         dir: Option<&Path>,
         source: &SecretSource,
@@ -102,10 +96,10 @@ impl WebhookSecrets {
         }
     }
 
-    /// Parses the text of a file.
+    /// Parses the contents of a secret file.
     ///
     /// # Errors
-    /// [`WebhookSecretError::Line`] and [`WebhookSecretError::NoNamespace`].
+    /// Fails on a malformed line, or if there is no `namespace:` or `only:` line.
     pub fn parse(text: &str) -> Result<Self, WebhookSecretError> {
         let (mut namespace, mut keys, mut token, mut roots) = (None, Vec::new(), None, RootCertStore::empty());
         for (index, line) in text.lines().map(str::trim).enumerate() {
@@ -156,22 +150,21 @@ impl WebhookSecrets {
         })
     }
 
-    /// True if there is a key to sign with.
     pub fn can_sign(&self) -> bool {
         !self.keys.is_empty()
     }
 
-    /// What stands for `{secret}` in URL and headers.
+    /// The value that replaces `{secret}` in the URL and headers.
     pub fn token(&self) -> Option<&str> {
         self.token.as_deref()
     }
 
-    /// Who vouches for the receiver, where the file says so.
+    /// The CAs to trust for the receiver, if the file lists any.
     pub fn roots(&self) -> Option<&RootCertStore> {
         Some(&self.roots).filter(|roots| !roots.is_empty())
     }
 
-    /// The header `webhook-signature`: one `v1,BASE64` for each key, with spaces between; empty without keys.
+    /// Returns the `webhook-signature` header: a space-separated `v1,BASE64` per key, or empty without keys.
     pub fn signature(&self, id: &str, timestamp_s: i64, body: &[u8]) -> String {
         let mut signed = format!("{id}.{timestamp_s}.").into_bytes();
         signed.extend_from_slice(body);
@@ -183,7 +176,7 @@ impl WebhookSecrets {
     }
 }
 
-/// What may stand in a path or query, so that a token cannot make another URL of it than the one that was declared.
+/// Accepts only tokens that are valid in a URL path or query and cannot redirect the request to another URL.
 fn check_token(text: &str) -> Option<String> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?%".contains(&byte);
     let has_dots = text.split(['/', '?']).any(|segment| matches!(segment, "." | ".."));
@@ -195,7 +188,7 @@ fn check_token(text: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// The example of the specification of Standard Webhooks.
+    /// Uses the test vector from the Standard Webhooks specification.
     #[test]
     fn signature_matches_specification_example() {
         let secrets =

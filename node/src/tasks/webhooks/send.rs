@@ -1,4 +1,5 @@
-//! One attempt: resolve, check every address, connect to exactly a checked one, post, read the status.
+//! Makes one delivery attempt: resolves the host, checks every address against the `AddressRules`, connects to a
+//! checked address, posts the message and reads the status.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
@@ -27,17 +28,15 @@ pub use crate::compat::tasks_webhooks_send::*;
 use crate::egress::EgressProxy;
 use crate::net::tls::TlsError;
 
-/// Time for one attempt in all.
+/// Timeout for a whole attempt.
 pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
-/// Time to look a name up, and again to connect to what it has.
+/// Timeout for the DNS lookup, and separately for connecting.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Most addresses of one name that are tried.
+/// Maximum number of a host's addresses to try.
 const MAX_ADDRESSES: usize = 8;
-/// Most bytes of an answer's header.
 const MAX_RESPONSE_HEADER_BYTES: usize = 16 * 1024;
-/// Most lines of an answer's header.
 const MAX_RESPONSE_HEADERS: usize = 64;
-/// An answer's body says nothing to us; this much of it, for this long, is taken so that the receiver can finish.
+/// The response body is ignored, but is drained up to this size and the timeout below so that the receiver can finish.
 const MAX_RESPONSE_BODY_BYTES: usize = 16 * 1024;
 const RESPONSE_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -45,27 +44,26 @@ const WEBHOOK_ID: HeaderName = HeaderName::from_static("webhook-id");
 const WEBHOOK_TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
 const WEBHOOK_SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
 
-/// What is sent. Has no `Debug`: the path may hold a token.
+/// An outgoing webhook request. Does not implement `Debug`, since it may contain a token.
 pub struct Message<'a> {
-    /// The target's URL.
     pub url: &'a WebhookUrl,
-    /// The target's own headers.
+    /// Custom headers configured on the target.
     pub headers: &'a WebhookHeaders,
-    /// Put in place of `{secret}` in URL and headers.
+    /// Replaces `{secret}` in the URL and headers.
     pub token: Option<&'a str>,
-    /// Who vouches for the receiver, instead of those that vouch for all.
+    /// CAs to trust for this receiver instead of the default roots.
     pub roots: Option<&'a RootCertStore>,
-    /// Id of the delivery, the same on every attempt.
+    /// The delivery ID, which is the same for every attempt.
     pub id: &'a str,
-    /// Now, in seconds since the epoch.
+    /// The current Unix time in seconds.
     pub timestamp_s: i64,
-    /// The signatures; none is sent where it is empty.
+    /// The `webhook-signature` header, which is omitted if empty.
     pub signature: String,
-    /// JSON.
+    /// The JSON payload.
     pub body: Vec<u8>,
 }
 
-/// Sends messages. Cheap to clone.
+/// The HTTP client for webhooks. Cheap to clone.
 #[derive(Clone)]
 pub struct Sender {
     resolver: DnsResolver,
@@ -75,22 +73,22 @@ pub struct Sender {
     proxy: Option<EgressProxy>,
 }
 
-/// How a receiver is reached.
+/// How to connect to a receiver.
 #[derive(Debug)]
 enum Route<'a> {
-    /// At one of these addresses.
+    /// Directly, to one of these addresses.
     Direct(Vec<IpAddr>),
-    /// By a tunnel to one of these, each `host:port`.
+    /// Through a proxy tunnel, to one of these `host:port` targets.
     Tunnel(&'a EgressProxy, Vec<String>),
 }
 
 type Stream = TokioIo<Either<TcpStream, tokio_rustls::client::TlsStream<TcpStream>>>;
 
 impl Sender {
-    /// Sends to what `names` and `rules` allow, over TLS that `roots` vouch for.
+    /// Creates a sender that connects only to addresses allowed by `rules` and verifies receivers against `roots`.
     ///
     /// # Errors
-    /// The TLS library refused its own settings.
+    /// Fails if rustls rejects the TLS configuration.
     pub fn new(resolver: DnsResolver, rules: AddressRules, roots: RootCertStore) -> Result<Self, TlsError> {
         Ok(Self {
             resolver,
@@ -101,20 +99,20 @@ impl Sender {
         })
     }
 
-    /// With a proxy for public receivers.
+    /// Routes requests to public receivers through `proxy`.
     #[must_use]
     pub fn with_proxy(self, proxy: Option<EgressProxy>) -> Self {
         Self { proxy, ..self }
     }
 
-    /// With less time for an attempt.
+    /// Overrides the default `ATTEMPT_TIMEOUT`.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Makes one attempt; takes at most [`ATTEMPT_TIMEOUT`].
+    /// Makes one attempt, bounded by the sender's timeout.
     pub async fn send(&self, message: Message<'_>) -> DeliveryResult {
         match tokio::time::timeout(self.timeout, self.attempt(message)).await {
             Ok(Ok(result)) => result,
@@ -149,20 +147,22 @@ impl Sender {
                 .await
                 .map_err(|_| FailureCause::AnswerBroken)?;
             let result = delivery_result(&response);
-            // Whatever comes of the body: the status has been said.
+            // The status decides the result, so errors in the body are ignored.
             let body = Limited::new(response.into_body(), MAX_RESPONSE_BODY_BYTES).collect();
             let _ = tokio::time::timeout(RESPONSE_BODY_TIMEOUT, body).await;
             Ok(result)
         });
         tokio::select! {
             outcome = &mut exchange => outcome,
-            // The connection has ended; what it delivered before is still to be read.
+            // The connection has closed, but a response may already be buffered.
             _ = &mut connection => exchange.await,
         }
     }
 
-    /// The proxy is given checked addresses, so that it cannot resolve a name differently; only names that the admin listed are its own
-    /// to resolve.
+    /// Resolves and checks the host, and chooses between a direct and a proxied connection.
+    ///
+    /// The proxy receives checked IP addresses, so that it cannot resolve the name differently. It resolves only the
+    /// names that the administrator has listed.
     async fn route(&self, url: &WebhookUrl) -> Result<Route<'_>, FailureCause> {
         let mut proxy = self.proxy.as_ref();
         if let WebhookHost::Name(name) = url.host() {
@@ -178,7 +178,7 @@ impl Sender {
             Ok(Ok(addresses)) if addresses.is_empty() => return Err(FailureCause::NameUnresolved),
             Ok(Ok(addresses)) => addresses,
         };
-        // One bad address among good ones is no accident, so all must be good.
+        // A forbidden address among allowed ones suggests an attack, so all must be allowed.
         if !addresses.iter().all(|address| self.rules.permit(*address)) {
             return Err(FailureCause::AddressForbidden);
         }
@@ -212,7 +212,7 @@ impl Sender {
     }
 }
 
-/// TLS with receivers that `roots` vouch for.
+/// Builds a TLS client configuration that trusts `roots`.
 fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut tls = ClientConfig::builder_with_provider(provider)
@@ -223,7 +223,7 @@ fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     Ok(Arc::new(tls))
 }
 
-/// Connects to the first address that answers, all within [`CONNECT_TIMEOUT`].
+/// Connects to the first address that accepts. All addresses share one `CONNECT_TIMEOUT`.
 async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, FailureCause> {
     let candidates = &addresses[..addresses.len().min(MAX_ADDRESSES)];
     let per_address_timeout = CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
@@ -232,7 +232,7 @@ async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, Failu
         let connecting = TcpStream::connect(SocketAddr::new(*address, port));
         match tokio::time::timeout(per_address_timeout, connecting).await {
             Ok(Ok(stream)) => {
-                // Only costs time where it fails.
+                // A failure here only adds latency.
                 let _ = stream.set_nodelay(true);
                 return Ok(stream);
             }
@@ -243,7 +243,7 @@ async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, Failu
     Err(cause)
 }
 
-/// Opens a tunnel to the first target that the proxy reaches, each within [`CONNECT_TIMEOUT`].
+/// Opens a tunnel to the first target that the proxy can reach, allowing `CONNECT_TIMEOUT` for each.
 async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream, FailureCause> {
     let mut cause = FailureCause::ConnectFailed;
     for target in targets {
@@ -265,7 +265,7 @@ async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream
     Err(cause)
 }
 
-/// None where the token makes no valid request of it.
+/// Returns `None` if substituting the token produces an invalid request.
 fn build_request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
     let with_token = |text: &str| match message.token {
         Some(token) => text.replace(WebhookUrl::SECRET, token),
@@ -301,7 +301,7 @@ fn delivery_result(response: &Response<Incoming>) -> DeliveryResult {
     }
 }
 
-/// `Retry-After` (RFC 9110, 10.2.3): seconds, or a date.
+/// Parses `Retry-After` (RFC 9110, 10.2.3), which is either a number of seconds or a date.
 fn retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -> Option<u32> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -312,10 +312,11 @@ fn retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -> Opti
     Some(u32::try_from(seconds).unwrap_or(u32::MAX))
 }
 
-/// The roots that vouch for receivers: those of `file` (PEM), or the system's.
+/// Loads the CAs trusted for receivers from the PEM `file`, or the system roots if it is `None`.
 ///
 /// # Errors
-/// The file cannot be read or has no certificate. A system without roots is no error: then every https target fails.
+/// Fails if the file is unreadable or has no certificates. Missing system roots only log a warning, and every HTTPS
+/// delivery then fails.
 pub fn trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     let Some(path) = file else {

@@ -1,4 +1,4 @@
-//! How the webhook targets of a namespace do, for its admins.
+//! Builds the admin API's view of a namespace's webhook targets and their delivery health.
 
 use confman_api::webhook::{WebhookStatusView, WebhooksView};
 use confman_core::namespace::ConfigNamespace;
@@ -6,11 +6,10 @@ use confman_core::state::StateView as _;
 use confman_core::webhook::TargetHealth;
 use confman_store::{ReadError, StateReader};
 
-/// The targets of `namespace`, in the order of its settings, with how they do. At most as many rows are read as a
-/// namespace may have targets.
+/// Returns the targets of `namespace` in configuration order, each with its health. Reads one row per target.
 ///
 /// # Errors
-/// The state cannot be read.
+/// Fails if the state cannot be read.
 pub fn webhooks_view(state: &StateReader, namespace: &ConfigNamespace) -> Result<WebhooksView, ReadError> {
     let ConfigNamespace { path, settings, .. } = namespace;
     let status = state.read(|view| {

@@ -1,4 +1,4 @@
-//! Backups.
+//! Backup metrics: the latest success and failure counts.
 
 use confman_core::ids::Timestamp;
 use prometheus_client::metrics::counter::Counter;
@@ -32,24 +32,21 @@ impl BackupMetrics {
 }
 
 impl super::Metrics {
-    /// Whether there is a place for backups.
     pub(crate) fn set_backup_configured(&self, is_configured: bool) {
         set(&self.inner.backup.configured, u64::from(is_configured));
     }
 
-    /// A backup is complete, or was found to be.
+    /// Records the latest complete backup, whether taken by this node or found at the destination.
     pub(crate) fn set_last_backup(&self, at: Timestamp, bytes: u64) {
         let seconds = u64::try_from(at.as_millis() / 1000).unwrap_or(0);
         set(&self.inner.backup.last_at, seconds);
         set(&self.inner.backup.last_bytes, bytes);
     }
 
-    /// A backup was not taken.
     pub(crate) fn record_backup_failure(&self) {
         self.inner.backup.failures.inc();
     }
 
-    /// Old or incomplete backups were not deleted.
     pub(crate) fn record_backup_prune_failure(&self) {
         self.inner.backup.prune_failures.inc();
     }

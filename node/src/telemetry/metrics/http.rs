@@ -1,4 +1,4 @@
-//! The four golden signals of the HTTP ports: rate, errors and latency by route, and how full the node is.
+//! HTTP metrics: request rate, errors and latency by route, and saturation.
 
 use std::time::Duration;
 
@@ -55,13 +55,13 @@ impl HttpMetrics {
 }
 
 impl super::Metrics {
-    /// Counts one request. `route` is a pattern of the route table.
+    /// Records a completed request. `route` is a route pattern, never a concrete path.
     pub fn request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
         self.inner.http.requests.inc([method, route, status_class(status)]);
         self.inner.http.duration.observe([method, route], elapsed);
     }
 
-    /// Counts one answer that is no success.
+    /// Counts an error response.
     pub fn problem(&self, kind: ProblemType) {
         self.inner.http.problems.inc([kind.name()]);
     }

@@ -1,4 +1,4 @@
-//! How Raft is doing: leader state, positions in the log, and the health of the quorum.
+//! Raft metrics: leadership, log positions and quorum health.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::register::{DurationGauge, GaugeVec, IntGauge, RegistryBuilder, set, set_age};
 use super::{Raft, ScrapeInputs};
 
-/// A voter that has acknowledged nothing for this long is not heard: longer than the longest election timeout.
+/// A voter counts as reachable if it has responded within this time, which exceeds the maximum election timeout.
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(3);
 const STATES: [ServerState; 5] = [
     ServerState::Leader,
@@ -153,7 +153,7 @@ fn state_name(state: ServerState) -> &'static str {
 }
 
 impl super::Metrics {
-    /// Counts changes of the leader until `stop`.
+    /// Counts leader changes until `stop` is cancelled.
     pub(crate) async fn watch_leader(self, raft: Raft, stop: CancellationToken) {
         let mut metrics = raft.server_metrics();
         let mut last_leader = None;

@@ -1,5 +1,5 @@
-//! Registering metrics: a name, its labels and what it says in one call, which also makes the table for the docs. Label values
-//! are `&'static str`, so that no text of a caller can become one.
+//! Helpers that register a metric and record its description for the generated reference page. Label values are
+//! `&'static str`, so user input cannot become a label.
 
 use std::fmt::Write as _;
 use std::sync::atomic::{AtomicI64, AtomicU64};
@@ -10,51 +10,49 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-/// Begins every name.
+/// Prefix of every metric name.
 const PREFIX: &str = "confman";
-/// Upper bounds of the buckets of every latency, in seconds.
+/// Upper bucket bounds of every latency histogram, in seconds.
 const LATENCY_BUCKETS: [f64; 16] = [
     0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0,
 ];
 
-/// A whole number that goes up and down.
 pub(crate) type IntGauge = Gauge<i64, AtomicI64>;
-/// A duration that goes up and down.
+/// A gauge that holds a duration in seconds.
 pub(crate) type DurationGauge = Gauge<f64, AtomicU64>;
 type Labels<const N: usize> = [(&'static str, &'static str); N];
 
-/// One row of the table for the docs.
+/// The description of one metric in the generated reference page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetricDescription {
-    /// As Prometheus shows it; of a histogram without `_bucket`, `_sum` and `_count`.
+    /// The name as Prometheus shows it, without a histogram's `_bucket`, `_sum` or `_count` suffix.
     pub name: String,
-    /// counter, gauge, histogram or info.
+    /// The metric type: `counter`, `gauge`, `histogram` or `info`.
     pub kind: &'static str,
-    /// Names of its labels.
     pub labels: Vec<&'static str>,
-    /// What it says.
+    /// The help text.
     pub about: &'static str,
 }
 
-/// A registry in the making.
+/// Builds the registry together with the metric descriptions.
 pub(crate) struct RegistryBuilder {
     pub(crate) registry: Registry,
     pub(crate) rows: Vec<MetricDescription>,
 }
 
-/// Counters by labels.
+/// A family of counters with `N` labels.
 pub(crate) struct CounterVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, Counter>,
 }
 
-/// Whole numbers by labels.
+/// A family of integer gauges with `N` labels.
 pub(crate) struct GaugeVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, IntGauge>,
 }
 
-/// Latencies by labels.
+/// A family of latency histograms with `N` labels.
 pub(crate) struct HistogramVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, Histogram>,
@@ -65,12 +63,12 @@ fn labels<const N: usize>(names: &[&'static str; N], values: [&'static str; N]) 
 }
 
 impl<const N: usize> CounterVec<N> {
-    /// Shows 0 until the first one is counted, so that its rate is known from the start.
+    /// Creates the series at zero, so that `rate()` sees its first increment.
     pub(crate) fn init(&self, values: [&'static str; N]) {
         drop(self.family.get_or_create(&labels(&self.names, values)));
     }
 
-    /// Counts one. Values are in the order of the names.
+    /// Increments the series. `values` must be in the order of the label names.
     pub(crate) fn inc(&self, values: [&'static str; N]) {
         self.family.get_or_create(&labels(&self.names, values)).inc();
     }
@@ -89,12 +87,12 @@ impl<const N: usize> HistogramVec<N> {
     }
 }
 
-/// Sets a gauge to a number that is never negative.
+/// Sets an integer gauge, saturating at `i64::MAX`.
 pub(crate) fn set(gauge: &IntGauge, value: u64) {
     gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
 }
 
-/// Sets an age; not a number while there is none, which no alert compares with.
+/// Sets a duration gauge. `None` becomes NaN, which no alert threshold matches.
 pub(crate) fn set_age(gauge: &DurationGauge, age: Option<std::time::Duration>) {
     gauge.set(age.map_or(f64::NAN, |age| age.as_secs_f64()));
 }
@@ -122,7 +120,7 @@ impl RegistryBuilder {
         });
     }
 
-    /// `confman_NAME_total{…}`.
+    /// Registers the counter family `confman_NAME_total{…}`.
     pub(crate) fn counter_vec<const N: usize>(
         &mut self,
         name: &str,
@@ -135,7 +133,7 @@ impl RegistryBuilder {
         CounterVec { names, family }
     }
 
-    /// `confman_NAME_total{LABEL}`, where the label is the name of a variant.
+    /// Registers the counter family `confman_NAME_total{LABEL}`, whose label values are enum variant names.
     pub(crate) fn variant_counter(
         &mut self,
         name: &str,
@@ -148,7 +146,7 @@ impl RegistryBuilder {
         family
     }
 
-    /// `confman_NAME_total`.
+    /// Registers the counter `confman_NAME_total`.
     pub(crate) fn counter(&mut self, name: &str, help: &'static str) -> Counter {
         self.describe(&format!("{name}_total"), "counter", &[], help);
         let counter = Counter::default();
@@ -156,7 +154,7 @@ impl RegistryBuilder {
         counter
     }
 
-    /// `confman_NAME`.
+    /// Registers the gauge `confman_NAME`.
     pub(crate) fn gauge(&mut self, name: &str, help: &'static str) -> IntGauge {
         self.describe(name, "gauge", &[], help);
         let gauge = IntGauge::default();
@@ -164,7 +162,7 @@ impl RegistryBuilder {
         gauge
     }
 
-    /// `confman_NAME{…}`.
+    /// Registers the gauge family `confman_NAME{…}`.
     pub(crate) fn gauge_vec<const N: usize>(
         &mut self,
         name: &str,
@@ -177,7 +175,7 @@ impl RegistryBuilder {
         GaugeVec { names, family }
     }
 
-    /// `confman_NAME_seconds`.
+    /// Registers the gauge `confman_NAME_seconds`.
     pub(crate) fn duration_gauge(&mut self, name: &str, help: &'static str) -> DurationGauge {
         self.describe(&format!("{name}_seconds"), "gauge", &[], help);
         let gauge = DurationGauge::default();
@@ -186,7 +184,7 @@ impl RegistryBuilder {
         gauge
     }
 
-    /// `confman_NAME_seconds{…}`, a histogram.
+    /// Registers the histogram family `confman_NAME_seconds{…}`.
     pub(crate) fn histogram_vec<const N: usize>(
         &mut self,
         name: &str,
@@ -200,7 +198,7 @@ impl RegistryBuilder {
         HistogramVec { names, family }
     }
 
-    /// `confman_NAME_seconds`, a histogram.
+    /// Registers the histogram `confman_NAME_seconds`.
     pub(crate) fn histogram(&mut self, name: &str, help: &'static str) -> Histogram {
         self.describe(&format!("{name}_seconds"), "histogram", &[], help);
         let histogram = latency_histogram();
@@ -209,7 +207,7 @@ impl RegistryBuilder {
         histogram
     }
 
-    /// `confman_NAME_info{…} 1`.
+    /// Registers the info metric `confman_NAME_info{…} 1`.
     pub(crate) fn info<const N: usize>(&mut self, name: &str, pairs: Labels<N>, help: &'static str) {
         let names = pairs.map(|(name, _)| name);
         self.describe(&format!("{name}_info"), "info", &names, help);
@@ -218,7 +216,7 @@ impl RegistryBuilder {
     }
 }
 
-/// The table as Markdown, for the docs.
+/// Renders the metric descriptions as a Markdown table.
 ///
 /// # Panics
 /// Never: writing to a string does not fail.

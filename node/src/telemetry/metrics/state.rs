@@ -1,4 +1,4 @@
-//! What the replicated state holds, as far as that is cheap to know.
+//! Object counts from the replicated state, limited to those that are cheap to compute.
 
 use confman_core::causes::with_causes;
 use confman_core::publish_request::RequestState;
@@ -6,7 +6,7 @@ use confman_core::publish_request::RequestState;
 use super::ScrapeInputs;
 use super::register::{IntGauge, RegistryBuilder, set};
 
-/// Open requests are counted up to here, so that reading the metrics stays cheap.
+/// Counting open requests stops here, to keep scrapes cheap.
 const MAX_COUNTED_REQUESTS: usize = 10_000;
 
 pub(super) struct StateMetrics {

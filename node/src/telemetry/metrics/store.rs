@@ -1,4 +1,4 @@
-//! Sizes of the store and what it has written.
+//! Storage metrics: disk and memory usage, and log write counts.
 
 use std::sync::atomic::Ordering;
 
@@ -60,7 +60,7 @@ impl StoreMetrics {
     }
 }
 
-/// The store counts for itself; the counter shows what it has counted.
+/// Copies a total that the store maintains into `counter`.
 fn set_counter(counter: &Counter, total: u64) {
     counter.inner().store(total, Ordering::Relaxed);
 }

@@ -1,4 +1,4 @@
-//! Certificates: when the own ones end, and whom this node does not let in.
+//! TLS metrics: the validity period of this node's certificates, and rejected client certificates.
 
 use std::ops::Range;
 
@@ -6,7 +6,7 @@ use confman_core::ids::Timestamp;
 
 use super::register::{CounterVec, GaugeVec, RegistryBuilder};
 
-/// Ports where only parts of the cluster are let in.
+/// The ports that accept only the cluster's own components.
 const PORTS: [&str; 2] = ["peer", "internal"];
 
 pub(super) struct TlsMetrics {
@@ -44,14 +44,14 @@ impl TlsMetrics {
 }
 
 impl super::Metrics {
-    /// The certificate that is shown at `port` is valid for so long.
+    /// Records the validity period of the certificate served on `port`.
     pub(crate) fn set_certificate_validity(&self, port: &'static str, validity: &Range<Timestamp>) {
         let seconds = |at: Timestamp| u64::try_from(at.as_millis() / 1000).unwrap_or(0);
         self.inner.tls.not_before.set([port], seconds(validity.start));
         self.inner.tls.not_after.set([port], seconds(validity.end));
     }
 
-    /// Somebody was not let in at `port`.
+    /// Counts a connection or request on `port` that was rejected because of its certificate.
     pub(crate) fn record_tls_rejection(&self, port: &'static str, reason: &'static str) {
         self.inner.tls.rejected.inc([port, reason]);
     }

@@ -1,4 +1,4 @@
-//! What came of webhooks, what of them waits, and what is due for rotation.
+//! Metrics for webhook attempts, the outbox and overdue rotations.
 
 use confman_core::webhook::DeliveryResult;
 
@@ -38,18 +38,18 @@ impl WebhookMetrics {
 }
 
 impl super::Metrics {
-    /// Counts one attempt to deliver a webhook.
+    /// Counts one webhook delivery attempt.
     pub fn webhook_attempt(&self, result: DeliveryResult) {
         self.inner.webhooks.attempts.inc([result_label(result)]);
     }
 
-    /// Sets how many deliveries wait, and how many targets fail.
+    /// Sets the number of pending deliveries and of failing targets.
     pub fn webhook_outbox(&self, pending: u64, failing: usize) {
         set(&self.inner.webhooks.pending_deliveries, pending);
         set(&self.inner.webhooks.failing_targets, failing as u64);
     }
 
-    /// Sets how many live values are older than their schemas allow.
+    /// Sets the number of live values that are overdue for rotation.
     pub fn rotation_due(&self, keys: usize) {
         set(&self.inner.webhooks.rotation_due, keys as u64);
     }

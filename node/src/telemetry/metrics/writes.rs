@@ -1,4 +1,4 @@
-//! Commands on their way through this node: what came of them, how long they took, and what the rules refused.
+//! Write path metrics: proposal results, rejection reasons and the latency of each stage.
 
 use std::fmt::{self, Write as _};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use prometheus_client::metrics::histogram::Histogram;
 
 use super::register::{CounterVec, HistogramVec, IntGauge, RegistryBuilder, set};
 
-/// Longest name of a variant that becomes a label.
+/// Maximum length of a variant name used as a label value.
 const MAX_LABEL_BYTES: usize = 64;
 const NO_LEADER: &str = "no-leader";
 const OVERLOADED: &str = "overloaded";
@@ -93,7 +93,7 @@ impl WriteMetrics {
 }
 
 impl super::Metrics {
-    /// Counts one command of a caller of this node; gives the word for what came of it.
+    /// Records a write submitted to this node. Returns its `result` label: `accepted`, `refused` or `fault`.
     pub fn record_proposal(
         &self,
         command: &'static str,
@@ -120,34 +120,33 @@ impl super::Metrics {
         label
     }
 
-    /// A forwarded write was answered.
+    /// Records the latency of a write forwarded to the leader.
     pub(crate) fn record_forward(&self, elapsed: Duration) {
         self.inner.writes.forward.observe(elapsed.as_secs_f64());
     }
 
-    /// An entry that this leader offered was committed.
+    /// Records the commit latency of an entry that this leader proposed.
     pub(crate) fn record_commit(&self, elapsed: Duration) {
         self.inner.writes.commit.observe(elapsed.as_secs_f64());
     }
 
-    /// The rules have decided on a committed command.
+    /// Records the time taken to evaluate one committed command.
     pub(crate) fn record_apply(&self, command: &'static str, elapsed: Duration) {
         self.inner.writes.apply.observe([command], elapsed);
     }
 
-    /// A batch of commands was written.
+    /// Records the time taken to apply and write a batch of commands.
     pub(crate) fn record_apply_batch(&self, elapsed: Duration) {
         self.inner.writes.batch.observe(elapsed.as_secs_f64());
     }
 
-    /// An audit event was made.
     pub(crate) fn record_audit_event(&self, action: AuditAction) {
         let labels = [("action", variant_name(&action))];
         self.inner.writes.audit_events.get_or_create(&labels).inc();
     }
 }
 
-/// Name of a command in metrics and logs.
+/// Returns the name used for `command` in metrics and logs.
 pub fn command_name(command: &Command) -> &'static str {
     command.into()
 }
@@ -162,7 +161,7 @@ fn cause_label(error: &ProposeError) -> &'static str {
     }
 }
 
-/// Takes a name and refuses whatever follows it.
+/// Captures the leading identifier of `Debug` output, then aborts formatting with an error.
 struct VariantNameWriter(String);
 
 impl fmt::Write for VariantNameWriter {
@@ -174,10 +173,10 @@ impl fmt::Write for VariantNameWriter {
     }
 }
 
-/// Name of the variant and nothing of what it carries: as many names as the enum has variants.
+/// Returns the enum variant's name without its fields, which keeps label cardinality bounded.
 fn variant_name(value: &impl fmt::Debug) -> String {
     let mut name = VariantNameWriter(String::new());
-    // The error only ends the writing early.
+    // The error is expected: it stops formatting after the name.
     let _ = write!(name, "{value:?}");
     name.0
 }

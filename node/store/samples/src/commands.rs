@@ -1,4 +1,4 @@
-//! One sample of every command.
+//! A sample of every `Command` variant, for serialization tests.
 
 use confman_core::cluster::{ClusterGovernance, RecoveryCause};
 use confman_core::digest::Digest;
@@ -22,7 +22,7 @@ use super::{
     text_value, time, verdict,
 };
 
-/// A file name and a sample of every command.
+/// Returns a sample of every command, each with the name of its golden file.
 pub fn commands() -> Vec<(&'static str, Command)> {
     let withdraw = |cause| {
         Command::WithdrawRequest(WithdrawRequest {
@@ -164,7 +164,7 @@ fn submit_request() -> SubmitRequest {
     }
 }
 
-/// A file name and a sample of every command about a key and its requests that comes over HTTP.
+/// Samples of the key and publish request commands that are submitted over HTTP.
 fn key_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     let expected = Precondition::Digest(digest(4));
@@ -243,7 +243,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
     ]
 }
 
-/// A file name and a sample of every command about namespaces, schemas, logins and bookkeeping.
+/// Samples of the commands that manage namespaces, schemas, identity and credentials.
 fn governance_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     vec![
@@ -344,7 +344,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
     ]
 }
 
-/// What nodes write by themselves, or what nobody runs as a command.
+/// Samples of the internal commands that nodes propose without a user request.
 fn internal_commands() -> Vec<(&'static str, Command)> {
     vec![
         (

@@ -1,4 +1,4 @@
-//! One sample of everything that has a place on disk or on the wire, with every field set.
+//! Fully populated samples of every type that is stored on disk or sent between nodes, for serialization tests.
 
 #![allow(clippy::missing_panics_doc, reason = "test data")]
 
@@ -199,7 +199,7 @@ fn change_set_spec() -> RequestSpec {
     }
 }
 
-/// A published request for three keys, of which the second was already as requested.
+/// A published change set with three keys, of which the second already had the requested value.
 pub fn change_set_request() -> PublishRequest {
     let state = |value, base_version, is_unchanged: bool| KeyState {
         value,
@@ -249,7 +249,7 @@ pub fn undone_request() -> PublishRequest {
     }
 }
 
-/// An event of [`undone_request`].
+/// The audit event that records the undo of [`undone_request`].
 pub fn undo_event() -> AuditEvent {
     let event = audit_event("/teams/payments", 30, 0);
     AuditEvent {
@@ -559,7 +559,7 @@ pub fn idempotency() -> IdempotencyRecord {
     }
 }
 
-/// A change of governance that waits for others. It says one by one what it loosens, and when it was stamped, or neither.
+/// A governance change that is pending review, with an optional stamp time and list of loosenings.
 pub fn governance_request(stamped_at: Option<Timestamp>, loosened: Vec<Loosening>) -> PublishRequest {
     PublishRequest {
         object: None,

@@ -1,4 +1,4 @@
-//! How far the state is.
+//! The row that records how much of the log the state has applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,23 +11,23 @@ use super::{CodecError, Kind, Record};
 use crate::model::{LogId, Membership, NodeId, StoredMembership};
 use crate::replica_hash::ReplicaHash;
 
-/// How far the state is: written in the same batch as everything that the entry changed.
+/// The state machine's progress, written atomically with the changes of the entries that it covers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AppliedRow {
-    /// Last applied entry; none for an empty state.
+    /// The last applied entry, or `None` for an empty state.
     pub last_applied: Option<LogId>,
     /// Membership as of that entry.
     pub membership: StoredMembership,
-    /// What this replica has come to.
+    /// The hash that detects divergence from other replicas.
     pub replica_hash: ReplicaHash,
-    /// Ids of nodes that were members and are not: they never can be again.
+    /// IDs of removed members, which may never rejoin.
     pub removed: BTreeSet<NodeId>,
-    /// Up to which entry each member had the log at the last comparison.
+    /// Each member's durable log index, as of the last replica comparison.
     pub kept: BTreeMap<NodeId, u64>,
 }
 
 impl AppliedRow {
-    /// Takes over the membership of the entry `log_id`.
+    /// Applies the membership from entry `log_id`, and records the members that it removes.
     pub(crate) fn change_membership(&mut self, log_id: LogId, membership: Membership) {
         let before = self.membership.nodes().map(|(id, _)| *id);
         let removed = before.filter(|id| membership.get_node(id).is_none());

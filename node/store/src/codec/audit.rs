@@ -1,4 +1,4 @@
-//! Audit events and the head of their chain as messages.
+//! Protobuf conversions for audit events and the head of the audit chain.
 
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
 use confman_core::publish_request::{Operation, RequestState};

@@ -1,4 +1,4 @@
-//! The cluster record, stamp keys and used nonces as messages.
+//! Protobuf conversions for the cluster record, stamp keys and used nonces.
 
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
 use confman_core::identity::Identity;
@@ -71,7 +71,7 @@ impl Record for ClusterRecord {
         })
     }
 
-    /// So that no program opens a state that is ahead of it, in a snapshot neither.
+    /// Prevents an older binary from opening the state, or a snapshot, of a cluster that has been upgraded.
     fn min_cluster_version(&self) -> u16 {
         self.version
     }
@@ -103,10 +103,9 @@ impl Record for StampKey {
     }
 }
 
-/// Who used a nonce.
+/// Records which request used a stamp's nonce.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NonceUse {
-    /// The request.
     pub request_id: RequestId,
 }
 

@@ -1,4 +1,4 @@
-//! The commands inside a proposal as messages.
+//! Protobuf conversions for the commands that have a dedicated message.
 
 use confman_core::identity::Identity;
 use confman_core::proposal::{

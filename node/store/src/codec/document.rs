@@ -1,7 +1,7 @@
-//! Settings and rare commands as their canonical JSON inside of a message.
+//! Embeds settings and infrequent commands in a protobuf message as canonical JSON.
 //!
-//! The JSON form of these types is what digests are made of and what people write, so it is as stable as a tag: fields are
-//! only added, and unknown ones are refused. What is written often has a message of its own.
+//! Digests are computed from this JSON and users write it, so it is as stable as protobuf tags: fields are only added,
+//! and unknown fields are rejected. Frequently written types have dedicated messages instead.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -10,20 +10,20 @@ use super::CodecError;
 use super::proto::DocumentBody;
 
 impl DocumentBody {
-    /// The body of `value`.
+    /// Serializes `value` as canonical JSON.
     pub(super) fn from_value(value: &impl Serialize) -> Self {
         Self {
             json: confman_core::canonical_json::canonical_json(value),
         }
     }
 
-    /// The value.
+    /// Deserializes the JSON. `field` names the field in errors.
     pub(super) fn read<T: DeserializeOwned>(&self, field: &'static str) -> Result<T, CodecError> {
         super::field::map_field_error(serde_json::from_str(&self.json), field)
     }
 }
 
-/// The value of an optional body.
+/// Deserializes an optional JSON field.
 pub(super) fn read_optional<T: DeserializeOwned>(
     body: Option<&DocumentBody>,
     field: &'static str,

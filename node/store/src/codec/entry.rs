@@ -1,4 +1,4 @@
-//! Values, entries and versions as messages.
+//! Protobuf conversions for config values, entries and versions.
 
 use confman_core::entry::{ConfigEntry, EntryMeta, Version};
 use confman_core::value::{ConfigValue, Protection, ValueType};

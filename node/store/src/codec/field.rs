@@ -1,4 +1,4 @@
-//! Reading single fields of messages: what is required, what is parsed, which numbers stand for which variants.
+//! Helpers that convert single protobuf fields to domain types, and assign numbers to enum variants.
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePath, RequestId, Timestamp};
@@ -6,7 +6,7 @@ use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePat
 use super::CodecError;
 use super::proto::PositionBody;
 
-/// The content of a message field that must be there.
+/// Unwraps a required field, or fails with an error that names it.
 pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, CodecError> {
     value.ok_or_else(|| CodecError::Field {
         field,
@@ -14,7 +14,7 @@ pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, Co
     })
 }
 
-/// `value` converted, or an error that names `field`.
+/// Converts the error of `result` into one that names `field`.
 pub(super) fn map_field_error<T, E: std::fmt::Display>(
     result: Result<T, E>,
     field: &'static str,
@@ -25,21 +25,20 @@ pub(super) fn map_field_error<T, E: std::fmt::Display>(
     })
 }
 
-/// An optional message field, converted.
+/// Converts an optional message field.
 pub(super) fn optional<M, T: TryFrom<M, Error = CodecError>>(value: Option<M>) -> Result<Option<T>, CodecError> {
     value.map(T::try_from).transpose()
 }
 
-/// A repeated message field, converted.
+/// Converts a repeated message field.
 pub(super) fn repeated<M, T: TryFrom<M, Error = CodecError>, C: FromIterator<T>>(
     values: Vec<M>,
 ) -> Result<C, CodecError> {
     values.into_iter().map(T::try_from).collect()
 }
 
-/// An id that is stored as text.
+/// An ID type that is stored as a string.
 pub(super) trait TextId: Sized {
-    /// Parses the stored text.
     fn parse_text(text: &str) -> Result<Self, IdError>;
 }
 
@@ -54,17 +53,15 @@ macro_rules! text_id {
 }
 text_id!(NamespacePath, ConfigKey, ClusterId, RequestId);
 
-/// Parses an id field.
 pub(super) fn id<T: TextId>(text: &str, field: &'static str) -> Result<T, CodecError> {
     map_field_error(T::parse_text(text), field)
 }
 
-/// Parses an optional id field.
 pub(super) fn optional_id<T: TextId>(text: Option<&str>, field: &'static str) -> Result<Option<T>, CodecError> {
     text.map(|text| id(text, field)).transpose()
 }
 
-/// A digest field: 32 bytes.
+/// Parses a digest, which must be exactly 32 bytes.
 pub(super) fn digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecError> {
     let bytes = <[u8; 32]>::try_from(bytes).map_err(|_| CodecError::Field {
         field,
@@ -73,22 +70,20 @@ pub(super) fn digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecE
     Ok(Digest::from_bytes(bytes))
 }
 
-/// An optional digest field.
 pub(super) fn optional_digest(bytes: Option<&[u8]>, field: &'static str) -> Result<Option<Digest>, CodecError> {
     bytes.map(|bytes| digest(bytes, field)).transpose()
 }
 
-/// The bytes of a digest.
 pub(super) fn digest_bytes(digest: Digest) -> Vec<u8> {
     digest.as_bytes().to_vec()
 }
 
-/// A time field, in milliseconds since 1970.
+/// Converts milliseconds since the Unix epoch.
 pub(super) fn time(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
-/// A `u8` field, which protobuf carries as `u32`.
+/// Narrows a `u8` field, which protobuf carries as `u32`.
 pub(super) fn narrow_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
     map_field_error(u8::try_from(value), field)
 }
@@ -105,15 +100,13 @@ impl From<PositionBody> for LogPosition {
     }
 }
 
-/// An enum of the domain with a number for each variant; 0 is never one, so that a missing field is noticed.
+/// A domain enum with a stable number for each variant. No variant is 0, so a missing field is detected.
 pub(super) trait Tagged: Sized + Copy {
-    /// The number of a variant.
     fn tag(self) -> u32;
-    /// The variant of a number.
     fn from_tag(tag: u32) -> Result<Self, CodecError>;
 }
 
-/// Gives each variant of an enum its number. The match is exhaustive, so a new variant does not compile without one.
+/// Implements `Tagged`. The match is exhaustive, so a new variant does not compile until it has a number.
 macro_rules! tags {
     ($type:ident, $what:literal: $($variant:ident = $tag:literal),+ $(,)?) => {
         impl $crate::codec::field::Tagged for $type {

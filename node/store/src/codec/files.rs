@@ -1,4 +1,4 @@
-//! The small files beside the databases as messages: identity, snapshot manifest.
+//! Protobuf conversions for the identity file and the snapshot manifest.
 
 use super::field::{optional_id, required};
 use super::proto::{IdentityBody, SnapshotFileBody, SnapshotManifestBody};

@@ -1,4 +1,4 @@
-//! The row of a live value, whole or only as much of it as the rules look at.
+//! The row that stores a key's live value, and partial views of it that avoid encoding or decoding the value.
 
 use bytes::Bytes;
 use confman_core::entry::{Version, VersionHead};
@@ -7,12 +7,12 @@ use super::field::{digest_bytes, optional_digest, required};
 use super::proto::{InlineLiveRowBody, LiveRowBody, LiveRowHeadBody, VersionHeadBody};
 use super::{CodecError, HEADER_BYTES, Kind, Record};
 
-/// The row that a read of a live value needs: the version itself, or where to find a large one.
+/// The row for a key's live value: the version itself, or a pointer to it if it is large.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveRow {
-    /// A small value, kept twice so that a read is one look-up.
+    /// A small version, duplicated from the history so that a read needs one lookup.
     Inline(Box<Version>),
-    /// A large value: the number of its version in the history.
+    /// The number of a large version, which is stored only in the history.
     Stored(u64),
 }
 
@@ -41,11 +41,11 @@ impl Record for LiveRow {
     }
 }
 
-/// A [`LiveRow::Inline`] made of the version's own record, so that what was written a moment ago is not written anew.
+/// A [`LiveRow::Inline`] built from an already encoded version, to avoid encoding it a second time.
 pub struct InlineLiveRow(Bytes);
 
 impl InlineLiveRow {
-    /// Of the bytes of an encoded [`Version`].
+    /// Wraps the bytes of an encoded [`Version`], dropping its envelope.
     pub fn from_encoded_version(version: &[u8]) -> Self {
         Self(Bytes::copy_from_slice(version.get(HEADER_BYTES..).unwrap_or_default()))
     }
@@ -92,12 +92,12 @@ impl Record for VersionHead {
     }
 }
 
-/// As much of a [`LiveRow`] as the rules look at.
+/// A [`LiveRow`] decoded without its value: only the version number, digest and position that the rules need.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveRowHead {
-    /// Of a small value.
+    /// The metadata of a small version.
     Inline(VersionHead),
-    /// Of a large value: the number of its version in the history.
+    /// The number of a large version, which is stored only in the history.
     Stored(u64),
 }
 

@@ -1,4 +1,4 @@
-//! Config namespaces, their settings and claims as messages.
+//! Protobuf conversions for config namespaces, their settings and their claims.
 
 use confman_core::access::Role;
 use confman_core::ids::{NamespacePath, Period};
@@ -239,10 +239,9 @@ impl Record for ConfigNamespace {
     }
 }
 
-/// The path that a `ConfigNamespace` object claims.
+/// The config namespace path that a `ConfigNamespace` object claims.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClaimedPath {
-    /// The path.
     pub path: NamespacePath,
 }
 

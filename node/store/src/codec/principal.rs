@@ -1,4 +1,4 @@
-//! Principals and actors as messages.
+//! Protobuf conversions for principals and actors.
 
 use confman_core::access::Role;
 use confman_core::principal::{Actor, Principal, PrincipalKind};

@@ -1,4 +1,4 @@
-//! Proposals as messages: one tag for each command.
+//! Protobuf conversions for proposals. Each command has its own field tag.
 
 use bytes::Bytes;
 use confman_core::idempotency::Idempotency;
@@ -11,24 +11,23 @@ use super::{CodecError, Kind, Record, check_envelope, decode, encode};
 use crate::model::EncodedProposal;
 
 impl EncodedProposal {
-    /// Encodes `proposal`.
     pub fn encode(proposal: &Proposal) -> Self {
         Self::from_verified(encode(proposal).into())
     }
 
-    /// Takes bytes that came from elsewhere.
+    /// Wraps bytes from a peer after checking their envelope. Does not decode the command.
     ///
     /// # Errors
-    /// If they are damaged, no proposal, or for a newer cluster version. The command itself is not looked at.
+    /// If the bytes are corrupt, are not a proposal, or need a newer cluster version.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, CodecError> {
         check_envelope(Kind::Proposal, &bytes)?;
         Ok(Self::from_verified(bytes))
     }
 
-    /// The proposal.
+    /// Decodes the proposal.
     ///
     /// # Errors
-    /// A committed one that cannot be decoded must stop the node: skipping it would make replicas differ.
+    /// If it cannot be decoded. For a committed entry this must stop the node: skipping it would make replicas diverge.
     pub fn decode(&self) -> Result<Proposal, CodecError> {
         decode(self.as_bytes().clone())
     }
@@ -55,7 +54,7 @@ impl Record for Proposal {
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
-        // A command that this program does not know decodes as none at all; the envelope's version should have said so.
+        // An unknown command decodes as a missing one. The envelope's cluster version should have caught that.
         let command = body.command.ok_or(CodecError::UnknownVariant {
             what: "command",
             found: 0,
@@ -73,8 +72,8 @@ impl Record for Proposal {
         })
     }
 
-    /// A new command, or a field that changes what an old one does, gets the cluster version it came with. What raises the
-    /// version stops every member that does not support the new one.
+    /// A new command, or a field that changes an existing command's behaviour, needs the cluster version that
+    /// introduced it. `RaiseClusterVersion` needs its target version, which stops any member that does not support it.
     fn min_cluster_version(&self) -> u16 {
         if let Command::RaiseClusterVersion(raise) = &self.command {
             return raise.to;

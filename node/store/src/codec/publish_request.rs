@@ -1,4 +1,4 @@
-//! Publish requests as messages.
+//! Protobuf conversions for publish requests.
 
 use confman_core::ids::{Period, RequestId, Timestamp};
 use confman_core::publish_request::{
@@ -27,7 +27,7 @@ tags!(
 );
 
 impl TermsBody {
-    /// None for empty terms, so that a record without them keeps its bytes.
+    /// Returns `None` for empty terms, so that the encoding of records without terms does not change.
     pub(super) fn from_terms(terms: Terms) -> Option<Self> {
         let Terms {
             undo_window,
@@ -326,10 +326,9 @@ impl Record for PublishRequest {
     }
 }
 
-/// Which request published a spec of an object.
+/// Records which request published a given spec of a Kubernetes object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppliedSpec {
-    /// The request.
     pub request_id: RequestId,
 }
 

@@ -1,4 +1,4 @@
-//! The command that is written most.
+//! Protobuf conversion for `PutEntry`, the most frequent command.
 
 use confman_core::proposal::{Precondition, PutEntry};
 

@@ -1,4 +1,4 @@
-//! What Raft keeps: log ids, votes, memberships, log entries.
+//! Protobuf conversions for Raft's persistent types: log IDs, votes, memberships and log entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -177,14 +177,14 @@ impl Record for Entry {
     }
 }
 
-/// What a node has acknowledged at least; see `log_store/floor.rs`.
+/// A lower bound on the entries and vote that this node has acknowledged; see `log_store/floor.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FloorRecord {
-    /// Counts the writes of the file; the higher slot is the newer.
+    /// Incremented on each write. Of the file's two slots, the one with the higher sequence is current.
     pub sequence: u64,
     /// Last acknowledged entry.
     pub last: Option<LogId>,
-    /// Last vote given.
+    /// The last saved vote.
     pub vote: Option<Vote>,
 }
 

@@ -1,4 +1,4 @@
-//! Rows that are documents or single numbers.
+//! Records that are stored as a JSON document or as a single number.
 
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::entry::Draft;
@@ -34,7 +34,7 @@ documents! {
     TargetHealth, "targetHealth";
 }
 
-/// A number that only grows: the content revision of a namespace, the last revision of a schema.
+/// A monotonically increasing number: a namespace's content revision, or a schema's latest revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Revision(pub u64);
 

@@ -1,4 +1,4 @@
-//! Stamps as messages: the statement, the key that signed, the signature.
+//! Protobuf conversions for stamps: the statement, the signing key's ID and the signature.
 
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{

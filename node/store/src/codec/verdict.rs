@@ -1,4 +1,4 @@
-//! The verdict of the schemas, which nearly every write carries into the log.
+//! Protobuf conversion for the result of schema validation, which nearly every write carries into the log.
 
 use confman_core::schema::KeyRules;
 use confman_core::verdict::Verdict;

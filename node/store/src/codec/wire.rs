@@ -1,6 +1,6 @@
-//! Messages between peers, each in the same envelope as on disk. Byte fields share the received buffer.
+//! Encodes the messages between peers, in the same envelope as on disk. Decoded byte fields share the received buffer.
 //!
-//! Order and authenticity are the business of the connection; this file only says what the bytes mean.
+//! Ordering and authentication are the connection's responsibility.
 
 use bytes::Bytes;
 use openraft::raft::StreamAppendError;

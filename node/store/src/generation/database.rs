@@ -1,4 +1,4 @@
-//! How the RocksDB of the state is set; `options.rs` says why.
+//! RocksDB options for the state database. `options.rs` explains the choices.
 
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType};
 
@@ -6,7 +6,7 @@ use super::LARGE_VALUE_BYTES;
 use crate::keys::Family;
 use crate::options::{Options, common_db_options};
 
-/// RocksDB's own choice; without a meaning for Zstandard.
+/// RocksDB's default; Zstandard ignores it.
 const ZLIB_WINDOW_BITS: i32 = -14;
 const ZSTD_LEVEL: i32 = 1;
 

@@ -1,4 +1,4 @@
-//! Live values that readers have asked for lately, decoded: they ask for the same few again and again.
+//! Caches decoded live values for readers, which tend to request the same few keys repeatedly.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,14 +6,14 @@ use std::sync::Arc;
 use confman_core::entry::Version;
 use parking_lot::RwLock;
 
-/// Most bytes that are kept; then all are forgotten.
+/// The whole cache is cleared when it exceeds this size.
 const MAX_CACHE_BYTES: usize = 16 << 20;
-/// Larger values are always read from the database.
+/// Larger values are not cached.
 const MAX_VALUE_BYTES: usize = 16 << 10;
-/// Memory that a version takes beside its value.
+/// Approximate memory of a version, excluding its value.
 const VERSION_OVERHEAD_BYTES: usize = 512;
 
-/// The versions by the key of their row in the database.
+/// Cached live versions, by database row key.
 #[derive(Default)]
 pub(crate) struct LiveValueCache(RwLock<Inner>);
 
@@ -21,11 +21,11 @@ pub(crate) struct LiveValueCache(RwLock<Inner>);
 struct Inner {
     versions: HashMap<Vec<u8>, Arc<Version>>,
     bytes: usize,
-    /// How many changes of the database have begun and ended; odd during one.
+    /// Incremented before and after each database write, so it is odd while one is in progress.
     epoch: u64,
 }
 
-/// When a value was not known. What is then read from the database may be outdated by the time it is remembered.
+/// The write counter at the time of a cache miss. It detects a write between reading a value and caching it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CacheEpoch(u64);
 
@@ -36,13 +36,13 @@ impl CacheEpoch {
 }
 
 impl LiveValueCache {
-    /// The version whose row has this key, or when it was not known.
+    /// Returns the cached version for a row key. On a miss, returns the epoch to pass to `insert`.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Arc<Version>, CacheEpoch> {
         let inner = self.0.read();
         inner.versions.get(key).cloned().ok_or(CacheEpoch(inner.epoch))
     }
 
-    /// Remembers what was read from the database after `moment`, unless something has changed there since.
+    /// Caches a version read from the database, unless a write has overlapped or followed `epoch`.
     pub(crate) fn insert(&self, key: Vec<u8>, version: &Arc<Version>, epoch: CacheEpoch) {
         let memory = approximate_size(version);
         if memory > VERSION_OVERHEAD_BYTES + MAX_VALUE_BYTES {
@@ -61,8 +61,7 @@ impl LiveValueCache {
         }
     }
 
-    /// Forgets the rows with these keys, and changes them in the database by `write`. What is read meanwhile may be the old value or
-    /// the new one, and is not remembered.
+    /// Evicts `keys`, then runs `write`. A concurrent read may see the old or the new value, and is not cached.
     pub(crate) fn invalidate_during<'k, T>(
         &self,
         keys: impl Iterator<Item = &'k [u8]>,
@@ -83,7 +82,6 @@ impl LiveValueCache {
     }
 }
 
-/// Memory that a version takes, roughly.
 fn approximate_size(version: &Version) -> usize {
     let value = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
     VERSION_OVERHEAD_BYTES + value

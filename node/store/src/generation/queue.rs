@@ -1,15 +1,17 @@
-//! Rows that are added at one end and deleted at the other. RocksDB keeps a tombstone of each until a compaction, and a search from the
-//! beginning would pass over all of them for each write: so it is remembered where the rows begin.
+//! Finds the first rows of a key range that is used as a queue: appended at one end and deleted at the other.
+//!
+//! RocksDB keeps a tombstone for each deleted row until compaction, and a scan from the start would step over all of
+//! them on every write. The position of the first live row is therefore cached.
 
 use rocksdb::ReadOptions;
 
 use super::{Generation, ReadError, RowChanges};
 use crate::keys::Family;
 
-/// The rows of one prefix.
+/// The cached start of the live rows under one key prefix.
 pub(super) struct QueueHead {
     prefix: u8,
-    /// No row is before it.
+    /// A lower bound on the keys of live rows.
     lower_bound: Vec<u8>,
 }
 
@@ -21,7 +23,7 @@ impl QueueHead {
         }
     }
 
-    /// Keys of the first rows, at most `limit`.
+    /// Returns the first `limit` keys, and advances the lower bound to the first of them.
     pub(super) fn first_keys(&mut self, state: &Generation, limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(self.lower_bound.as_slice());
@@ -32,7 +34,7 @@ impl QueueHead {
         Ok(found)
     }
 
-    /// Notes that `rows` are written: under a leader whose clock is behind, one may come before all others.
+    /// Lowers the bound if `rows` has an earlier key, which happens under a leader whose clock is behind.
     pub(super) fn record_writes(&mut self, rows: &RowChanges) {
         if let Some((first, _)) = rows.range(vec![self.prefix]..).next()
             && *first < self.lower_bound

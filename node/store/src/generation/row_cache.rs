@@ -1,15 +1,15 @@
-//! Rows that apply has read or written lately, as they are on disk: most entries ask for the same few again and again.
+//! Caches encoded rows that the state machine recently read or wrote. Most log entries need the same few rows.
 
 use std::collections::HashMap;
 
-/// Most bytes that are kept; then all are forgotten.
+/// The whole cache is cleared when it exceeds this size.
 const MAX_CACHE_BYTES: usize = 8 << 20;
-/// Larger rows are always read from the database.
+/// Larger rows are not cached.
 const MAX_ROW_BYTES: usize = 8 << 10;
-/// Memory that a row takes beside its bytes, roughly.
+/// Approximate memory of a cached row, excluding its key and value.
 const ROW_OVERHEAD_BYTES: usize = 96;
 
-/// The rows; none is one that is not there.
+/// Encoded rows by key. A `None` value records that the row does not exist.
 #[derive(Default)]
 pub(super) struct RowCache {
     rows: HashMap<Vec<u8>, Option<Vec<u8>>>,
@@ -17,13 +17,13 @@ pub(super) struct RowCache {
 }
 
 impl RowCache {
-    /// The row of `key`, if that is known; none within is a row that is not there.
-    #[expect(clippy::option_option, reason = "not known and known to be missing are two things")]
+    /// Returns `None` on a cache miss, and `Some(None)` if the row is known not to exist.
+    #[expect(clippy::option_option, reason = "a cache miss differs from a cached absence")]
     pub(super) fn get(&self, key: &[u8]) -> Option<Option<&[u8]>> {
         self.rows.get(key).map(Option::as_deref)
     }
 
-    /// The row of `key` is `row` from now on.
+    /// Caches `row` for `key`. A row that is too large evicts the old one instead.
     pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
         let size = |row: &Option<Vec<u8>>| row.as_ref().map_or(0, Vec::len);
         let key_bytes = ROW_OVERHEAD_BYTES + key.len();

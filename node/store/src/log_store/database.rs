@@ -1,4 +1,4 @@
-//! The RocksDB of the log: its options, and what it holds when it is opened.
+//! Opens the log's RocksDB database, recovers its bounds and metadata, and reads entries from it.
 
 use std::path::Path;
 
@@ -14,63 +14,56 @@ use crate::model::{Entry, LogId, Vote};
 use crate::options::{Options, common_db_options};
 use crate::record_headers::{self, DamagedHeader};
 
-/// Why the log could not be opened or read.
+/// An error while opening or reading the log database.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// RocksDB cannot open it: a damaged or missing file, or no access.
+    /// RocksDB failed to open the database: a file is corrupt, missing or inaccessible.
     #[error(
         "failed to open the log; if a file of it is damaged or missing, this node may have lost acknowledged writes: \
          empty its data directory, so that it joins as a new member"
     )]
     Open(#[source] rocksdb::Error),
-    /// RocksDB must not try to.
+    /// A file has a corrupt record header, on which RocksDB would hang.
     #[error(transparent)]
     Header(#[from] DamagedHeader),
-    /// RocksDB cannot read or write it.
+    /// A RocksDB read or write failed.
     #[error(
         "failed to access the log; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Access(#[source] rocksdb::Error),
-    /// A record of it cannot be decoded.
+    /// A record cannot be decoded.
     #[error("failed to decode {row} of the log")]
     Decode {
-        /// Which row.
+        /// A description of the row, such as `entry 7`.
         row: String,
-        /// What is wrong with it.
         #[source]
         source: CodecError,
     },
-    /// Another format.
+    /// The database has a format that this binary does not support.
     #[error(
         "the log has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
-    Format {
-        /// The format found.
-        found: u32,
-    },
-    /// An entry that must be there is not.
+    Format { found: u32 },
+    /// The log has a gap.
     #[error(
         "entry {index} of the log is missing; empty the data directory of this node, so that it joins as a new member"
     )]
-    Hole {
-        /// Its index.
-        index: u64,
-    },
+    Hole { index: u64 },
 }
 
-/// What the log holds when it is opened.
+/// The log's bounds and metadata, as found on disk at startup.
 #[derive(Default)]
 pub(super) struct RecoveredLog {
     pub(super) vote: Option<Vote>,
     pub(super) committed: Option<LogId>,
     pub(super) purged: Option<LogId>,
-    /// Index of the first entry, or the one that it would have.
+    /// Index of the first entry, or of the next one if the log is empty.
     pub(super) first: u64,
     pub(super) last: Option<LogId>,
 }
 
-/// `options.rs` says why they are so.
+/// `options.rs` explains these settings.
 fn options(settings: &Options) -> rocksdb::Options {
     let mut options = common_db_options();
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
@@ -102,7 +95,7 @@ fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
     ]
 }
 
-/// Opens the database in `folder`; also the options, which carry its statistics.
+/// Opens or creates the database in `dir`. Also returns its options, which hold RocksDB's statistics.
 pub(super) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
     record_headers::check(dir)?;
     let options = options(settings);
@@ -131,21 +124,19 @@ fn check_format(bytes: &[u8]) -> Result<(), LogError> {
     }
 }
 
-/// The family of the entries.
 pub(super) fn log_family(database: &DB) -> &ColumnFamily {
     database.cf_handle(keys::LOG).expect("opened with this family")
 }
 
-/// The family of vote, purged and committed.
 pub(super) fn meta_family(database: &DB) -> &ColumnFamily {
     database.cf_handle(keys::META).expect("opened with this family")
 }
 
-/// Reads what the log holds.
+/// Reads the vote, the commit index and the bounds of the log.
 pub(super) fn recover(database: &DB) -> Result<RecoveredLog, LogError> {
     let purged: Option<LogId> = meta_row(database, keys::PURGED)?;
     let mut entries = database.raw_iterator_cf(log_family(database));
-    // The range before is full of tombstones; nothing may be left in it.
+    // Skip the purged range, which holds only tombstones.
     let first_index = purged.map_or(0, |purged| purged.index + 1);
     entries.seek(keys::log_entry(first_index));
     let first = current_entry(&mut entries)?.map(|entry| entry.log_id.index);
@@ -185,15 +176,15 @@ fn current_entry(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogEr
 }
 
 fn decode_entry(key: &[u8], value: &[u8]) -> Result<Entry, LogError> {
-    // The payload of the entry keeps a slice of these bytes.
+    // Copy once: the entry's payload keeps a slice of these bytes.
     codec::decode(bytes::Bytes::copy_from_slice(value)).map_err(|source| LogError::Decode {
         row: format!("entry {}", keys::log_index(key).unwrap_or_default()),
         source,
     })
 }
 
-/// Entries from `start` on, without a gap, up to `end` (exclusive) and about `limit_bytes`, at least one if there is
-/// one.
+/// Reads consecutive entries from `start..end`, stopping at a gap or at about `limit_bytes`. Returns at least one entry
+/// if `start` exists.
 pub(super) fn read(database: &DB, start: u64, end: u64, limit_bytes: usize) -> Result<Vec<Entry>, LogError> {
     let mut found = Vec::new();
     let mut bytes = 0;

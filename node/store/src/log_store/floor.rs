@@ -1,19 +1,20 @@
-//! The durability floor: what this node has acknowledged at least, kept outside of the database that holds it.
+//! The durability floor: a lower bound on the entries and vote that this node has acknowledged, kept outside RocksDB.
 //!
-//! A RocksDB whose newest WAL file is gone, or was cut, opens without complaint and has simply forgotten. Raft may not:
-//! a member that forgets acknowledged entries or a vote can elect a leader without them. So a second file says how far
-//! the log had come, and a log that is behind it is refused at start.
+//! If its newest WAL file is missing or truncated, RocksDB opens without an error and silently loses those writes. In
+//! Raft, a member that loses acknowledged entries or a vote can help elect a leader that lacks them. This file
+//! therefore records how far the log had reached, and a log that is behind it is rejected at startup.
 //!
-//! **When it is written.** A vote: before it is answered. Entries: at most [`crate::Options::floor_lag_ms`] after they
-//! were acknowledged, by the flusher itself, and when the store is closed. The file is raised *after* the log is
-//! durable and lowered (by a truncation) *before* it, so a crash in between never refuses a sound log.
+//! **When it is written.** For a vote, before the vote is acknowledged. For entries, by the flusher at most
+//! [`crate::Options::floor_lag_ms`] after they were acknowledged, and when the store is closed. The floor is raised
+//! *after* the log is durable and lowered *before* a truncation, so a crash in between never rejects a healthy log.
 //!
-//! **What it does not catch.** Entries acknowledged in the last `floor_lag_ms` before a crash that also loses the end
-//! of the WAL, and a volume that was rolled back as a whole, with this file: the leader remembers more and the node asks it
-//! before it votes. A damaged middle of the WAL is caught by RocksDB's checksums.
+//! **What it does not detect.** It misses entries acknowledged in the last `floor_lag_ms` before a crash that also
+//! loses the end of the WAL, and a rollback of the whole volume including this file. For those cases the node checks
+//! with the leader, which tracks its progress, before it votes. RocksDB's checksums detect corruption in the middle of
+//! the WAL.
 //!
-//! **Layout.** Two slots of 4096 bytes, written in turns in place and synced; a torn write leaves the other. Each holds
-//! a length (u16, little-endian) and a record of kind `DurabilityFloor`.
+//! **Layout.** Two 4096-byte slots, overwritten alternately and synced, so that a torn write leaves the other intact.
+//! Each holds a length (`u16`, little-endian) and a record of kind `DurabilityFloor`.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -28,7 +29,7 @@ const FILE: &str = "floor";
 const SLOT_BYTES: usize = 4096;
 const SLOTS: u64 = 2;
 
-/// Least that the log must contain.
+/// The last entry and the vote that the log must at least contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DurabilityFloor {
     pub(crate) last: Option<LogId>,
@@ -36,7 +37,7 @@ pub(crate) struct DurabilityFloor {
 }
 
 impl DurabilityFloor {
-    /// The sentence for the operator if a log that ends at `last` and holds `vote` is behind.
+    /// Returns an error message if a log that ends at `last` and holds `vote` is behind this floor.
     pub(crate) fn describe_shortfall(&self, last: Option<&LogId>, vote: Option<&Vote>) -> Option<String> {
         if last < self.last.as_ref() {
             let display = |log_id: Option<&LogId>| log_id.map_or_else(|| "nothing".to_owned(), ToString::to_string);
@@ -58,7 +59,7 @@ impl DurabilityFloor {
     }
 }
 
-/// The file.
+/// The open `floor` file and its current value.
 #[derive(Debug)]
 pub(crate) struct FloorFile {
     file: File,
@@ -67,7 +68,7 @@ pub(crate) struct FloorFile {
 }
 
 impl FloorFile {
-    /// Makes a new file with an empty floor, durably; an old one is overwritten.
+    /// Durably creates the file with an empty floor, overwriting any existing one.
     pub(crate) fn create(dir: &Path) -> io::Result<Self> {
         let file = OpenOptions::new()
             .create(true)
@@ -87,10 +88,10 @@ impl FloorFile {
         Ok(created)
     }
 
-    /// Opens the file of a folder that has been used.
+    /// Opens the file of an existing data directory.
     ///
     /// # Errors
-    /// If it is missing, or neither slot can be read: then nobody knows what was acknowledged.
+    /// If it is missing or neither slot is readable, because it is then unknown what was acknowledged.
     pub(crate) fn open(dir: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).write(true).open(dir.join(FILE))?;
         let slots = (0..SLOTS).filter_map(|slot| read_slot(&file, slot));
@@ -104,12 +105,12 @@ impl FloorFile {
         })
     }
 
-    /// The floor as last written.
+    /// Returns the floor as last written.
     pub(crate) fn get(&self) -> DurabilityFloor {
         self.floor
     }
 
-    /// Writes `floor` durably, if it differs.
+    /// Writes and syncs `floor`, unless it is unchanged.
     pub(crate) fn write(&mut self, floor: DurabilityFloor) -> io::Result<()> {
         if self.sequence > 0 && floor == self.floor {
             return Ok(());

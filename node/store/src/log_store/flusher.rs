@@ -1,7 +1,7 @@
-//! The one thread that writes the log: drains its queue into one batch, syncs once, then answers in order.
+//! The thread that writes the log. It drains its queue into one batch, syncs once, and notifies the waiters in order.
 //!
-//! Votes, truncations and purges go through the same queue, which is the total order of vote and log I/O that Raft
-//! needs. Grouping is what makes fsync affordable: while one sync runs, the next batch fills.
+//! Votes, truncations and purges use the same queue, which gives Raft the total order of vote and log I/O that it
+//! needs. Group commit amortizes the fsync: while one sync runs, the next batch fills.
 
 use std::io;
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use crate::fault::{FaultHandle, StorageFault};
 use crate::model::{Entry, LogId, TypeConfig, Vote};
 use crate::{codec, crash_point, keys};
 
-/// The commit index gets a write of its own after the log has been idle this long, so a busy log never syncs for it.
+/// After this much idle time the commit index is synced on its own. A busy log writes it along with its appends.
 const COMMIT_INDEX_SAVE_DELAY: Duration = Duration::from_millis(250);
 
-/// One thing to write.
+/// A request on the flusher's queue.
 pub(super) enum LogWrite {
     Append {
         entries: Vec<Entry>,
         bytes: usize,
         sequence: u64,
-        /// Up to where the log is committed, all of which has been queued before.
+        /// The commit index. All entries up to it have already been queued.
         committed: Option<LogId>,
         done: IOFlushed<TypeConfig>,
     },
@@ -41,7 +41,7 @@ pub(super) enum LogWrite {
     },
     TruncateAfter(Option<LogId>),
     Purge(LogId),
-    /// Answers once everything before is durable, the floor included.
+    /// Completes once all earlier writes and the floor are durable.
     Barrier {
         committed: Option<LogId>,
         done: oneshot::Sender<io::Result<()>>,
@@ -59,13 +59,13 @@ impl Waiter {
         let result = result.clone().map_err(io::Error::from);
         match self {
             Self::Append(done) => done.io_completed(result),
-            // Nobody waits any more: the caller was dropped, the write stands.
+            // The caller may have been dropped; the write still takes effect.
             Self::Other(done) => drop(done.send(result)),
         }
     }
 }
 
-/// What goes to disk with one sync.
+/// The writes that share one RocksDB batch and one fsync.
 #[derive(Default)]
 struct WriteGroup {
     batch: WriteBatch,
@@ -73,14 +73,14 @@ struct WriteGroup {
     entries: usize,
     bytes: usize,
     last_sequence: u64,
-    /// End of the log after this group.
+    /// The log's last ID once this group is written.
     end: Option<LogId>,
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
-    /// Somebody waits until it is durable.
+    /// Whether the batch must be fsynced.
     sync: bool,
-    /// Somebody waits for the floor too.
+    /// Whether the floor must be written before the waiters are notified.
     is_barrier: bool,
 }
 
@@ -90,7 +90,7 @@ impl WriteGroup {
     }
 }
 
-/// State of the thread.
+/// The state of the flusher thread.
 pub(super) struct Flusher {
     pub(super) database: Arc<DB>,
     pub(super) queue: Receiver<LogWrite>,
@@ -100,19 +100,20 @@ pub(super) struct Flusher {
     pub(super) floor: FloorFile,
     pub(super) floor_lag: Duration,
     pub(super) batch_bytes: usize,
-    /// What the log holds durably.
+    /// The last entry and the vote that are synced in the log database.
     pub(super) durable: DurabilityFloor,
-    /// What is noted of how far the log is committed.
+    /// The commit index that was last written to disk.
     pub(super) saved_committed: Option<LogId>,
+    /// When the floor must be raised to `durable`; `None` if it is up to date.
     pub(super) floor_deadline: Option<Instant>,
     /// The commit index as openraft last reported it.
     pub(super) latest_committed: Arc<RwLock<Option<LogId>>>,
-    /// When to check it; none while the whole log is saved as committed.
+    /// When to check whether the commit index has advanced; `None` if the saved one covers the whole log.
     pub(super) commit_deadline: Option<Instant>,
 }
 
 impl Flusher {
-    /// Runs until told to stop, or until every sender is gone.
+    /// Processes the queue until it receives `Stop` or all senders are dropped.
     pub(super) fn run(mut self) {
         self.update_durable_index();
         self.schedule_commit_check();
@@ -144,7 +145,8 @@ impl Flusher {
         self.raise_floor();
     }
 
-    /// Writes `first` and everything that has queued up behind it, in groups. True if the thread is to stop.
+    /// Writes `first` and the writes queued behind it, up to the batch size limit. Returns true if the thread should
+    /// stop.
     fn drain(&mut self, first: LogWrite) -> bool {
         let mut group = WriteGroup::new(self.durable.last);
         let mut next = Some(first);
@@ -276,8 +278,8 @@ impl Flusher {
         self.counters.durable_index.store(index, Ordering::Relaxed);
     }
 
-    /// Notes how far the log is committed, which bounds what a restart replays. A crash may forget the last of it, and the leader
-    /// tells it again.
+    /// Adds the commit index to the batch if it has changed; it bounds what a restart replays. A crash may lose the
+    /// latest value, which the leader then sends again.
     fn add_commit_index(&mut self, group: &mut WriteGroup) {
         if let Some(committed) = group.committed
             && self.saved_committed != group.committed
@@ -308,7 +310,7 @@ impl Flusher {
         }
     }
 
-    /// Frees the files that hold nothing but purged entries now; compaction would do it later.
+    /// Deletes the SST files that hold only purged entries, without waiting for compaction.
     fn remove_purged_files(&self, upto: LogId) {
         let range = (keys::log_entry(0), keys::log_entry(upto.index));
         let log = log_family(&self.database);
@@ -317,11 +319,12 @@ impl Flusher {
         }
     }
 
-    /// Before a truncation reaches the disk, because afterwards the log may end here.
+    /// Lowers the floor to `last`. Must run before a truncation reaches the disk, or a crash could leave the log below
+    /// it.
     fn lower_floor(&mut self, last: Option<LogId>) {
         let floor = self.floor.get();
         if self.fault.check().is_ok() && floor.last > last {
-            // On a fault the group that follows is answered with it.
+            // A failure raises a fault, which the next group reports.
             drop(self.write_floor(DurabilityFloor { last, ..floor }));
         }
     }
@@ -329,7 +332,7 @@ impl Flusher {
     fn raise_floor(&mut self) {
         self.floor_deadline = None;
         if self.fault.check().is_ok() {
-            // On a fault every later write is answered with it.
+            // A failure raises a fault, which every later write reports.
             drop(self.write_floor(self.durable));
         }
     }

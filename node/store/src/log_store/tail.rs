@@ -1,4 +1,4 @@
-//! The newest part of the log in memory: serves replication and apply, so that in steady state nobody reads the disk.
+//! An in-memory cache of the newest log entries, so that replication and apply normally never read the disk.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,31 +10,31 @@ use super::database::RecoveredLog;
 use crate::counters::Counters;
 use crate::model::{Entry, LogId};
 
-/// Memory that an entry takes beside its payload, roughly.
+/// Approximate memory of an entry, excluding its payload.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 
 struct CachedEntry {
     entry: Entry,
     bytes: usize,
-    /// Number of the write that puts it on disk.
+    /// Sequence number of the append that writes this entry to disk.
     sequence: u64,
 }
 
-/// Memory of the log: bounds, and the newest entries without a gap up to the last.
+/// The log's bounds, and a contiguous run of its newest entries. Entries are evicted only once they are on disk.
 pub(super) struct TailCache {
     entries: VecDeque<CachedEntry>,
     bytes: usize,
     limit_bytes: usize,
     purged: Option<LogId>,
-    /// Index of the first entry, if there is one.
+    /// Index of the log's first entry, if it has any.
     first: u64,
     last: Option<LogId>,
-    /// Writes up to this one are on disk.
+    /// Appends up to this sequence number are on disk.
     flushed_sequence: u64,
     counters: Arc<Counters>,
 }
 
-/// Bytes of memory that `entry` takes, roughly.
+/// Returns the approximate memory of `entry`, in bytes.
 pub(super) fn entry_bytes(entry: &Entry) -> usize {
     ENTRY_OVERHEAD_BYTES
         + match &entry.payload {
@@ -44,15 +44,15 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
         }
 }
 
-/// What a reader finds for an index.
+/// The result of looking up a log index in the cache.
 pub(super) enum Lookup {
-    /// These entries, from the index on.
+    /// The cached entries, starting at the requested index.
     Cached(Vec<Entry>),
-    /// The entry is on disk; so is everything before this index.
+    /// The entry is only on disk, as are all entries before the given index.
     OnDiskUntil(u64),
-    /// The log begins at this index, which is higher.
+    /// The entry has been purged; the log begins at the given index.
     BeginsAt(u64),
-    /// The log ends before the index.
+    /// The requested index is past the end of the log.
     End,
 }
 
@@ -78,7 +78,7 @@ impl TailCache {
         self.last
     }
 
-    /// The index that the next entry must have; none if any will do.
+    /// Returns the index that the next entry must have, or `None` if the log is new and any index is allowed.
     pub(super) fn next_index(&self) -> Option<u64> {
         self.last.map(|last| last.index + 1)
     }
@@ -132,13 +132,13 @@ impl TailCache {
         self.update_size_counter();
     }
 
-    /// Writes up to `write` are on disk, so their entries may leave the memory.
+    /// Marks the appends up to `sequence` as on disk, which allows their entries to be evicted.
     pub(super) fn mark_flushed(&mut self, sequence: u64) {
         self.flushed_sequence = self.flushed_sequence.max(sequence);
         self.evict();
     }
 
-    /// What there is from `index` on, up to `end` (exclusive) and about `limit_bytes`, at least one entry.
+    /// Looks up the entries in `index..end`, up to about `limit_bytes` but at least one.
     pub(super) fn look_up(&self, index: u64, end: u64, limit_bytes: usize) -> Lookup {
         let Some(last) = self.last.filter(|last| index <= last.index) else {
             return Lookup::End;
@@ -152,7 +152,7 @@ impl TailCache {
                 let skipped = usize::try_from(skipped).expect("an offset into a deque");
                 Lookup::Cached(self.clone_range(skipped, end, limit_bytes))
             }
-            // Beyond the end there may be entries on disk whose truncation is still queued.
+            // Bound the read: the disk may still have entries past the end, whose truncation is queued.
             None => Lookup::OnDiskUntil(first.unwrap_or(last.index + 1)),
         }
     }

@@ -1,4 +1,5 @@
-//! A crash at every step of every write: what is on disk is a prefix of what was asked for, with all that was answered.
+//! Crashes the log at every step of every write. The disk must hold a prefix of the writes that includes all
+//! acknowledged ones.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
@@ -17,18 +18,18 @@ use crate::Store;
 use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
 use crate::test_store::{child_dir, log_id, open, run_crashing_child};
 
-/// One call of the log.
+/// One step of the test script.
 #[derive(Clone, Copy, Debug)]
 enum LogOp {
-    /// Entries from and up to these indexes, of this term.
+    /// Appends entries: first index, last index, term.
     Append(u64, u64, u64),
-    /// The same; all of them are known to be committed before they are durable.
+    /// Like `Append`, but the entries are marked as committed before they are durable.
     AppendCommitted(u64, u64, u64),
     Vote(u64),
     TruncateAfter(u64),
-    /// Builds a snapshot of the state as of this index first.
+    /// Purges up to this index, after building a snapshot that covers it.
     Purge(u64),
-    /// Waits until everything is durable, the floor included.
+    /// Waits until all writes and the floor are durable.
     Barrier,
 }
 
@@ -36,14 +37,14 @@ const SCRIPT: [LogOp; 13] = [
     LogOp::Append(0, 3, 3),
     LogOp::Vote(3),
     LogOp::Append(4, 6, 3),
-    // From here on the floor knows of entry 6, so the truncation must lower it first.
+    // After this the floor includes entry 6, so the truncation must lower it first.
     LogOp::Barrier,
     LogOp::TruncateAfter(4),
     LogOp::Barrier,
     LogOp::Append(5, 7, 4),
     LogOp::Vote(5),
     LogOp::Purge(3),
-    // Of a leader that nobody followed. What replaces it is older, and was committed by others.
+    // From a leader that no quorum followed. Its replacement has an older term, and was committed by others.
     LogOp::Append(8, 8, 9),
     LogOp::Barrier,
     LogOp::TruncateAfter(7),
@@ -56,7 +57,6 @@ const CRASH_POINTS: [&str; 4] = [
     "file-before-rename",
 ];
 
-/// What a log holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct LogContents {
     entries: Vec<LogId>,
@@ -102,7 +102,7 @@ impl LogContents {
     }
 }
 
-/// Appends entries from and up to these indexes, of this term; the answer comes when they are durable.
+/// Appends the entries `first..=last` in `term`. The returned receiver completes once they are durable.
 async fn append(store: &mut Store, first: u64, last: u64, term: u64) -> OneshotReceiverOf<TypeConfig, io::Result<()>> {
     let entries: Vec<Entry> = (first..=last).map(|index| Entry::new_blank(id(term, index))).collect();
     let (flushed, done) = TypeConfig::oneshot();
@@ -164,7 +164,7 @@ async fn child_writes() {
     store.log.close().await.expect("a clean end");
 }
 
-/// How many calls of the script are known to be done.
+/// Returns how many steps of the script the child process saw acknowledged.
 fn acknowledged_steps(dir: &Path) -> usize {
     let lines = std::fs::read_to_string(dir.join("answered")).unwrap_or_default();
     lines.lines().last().map_or(0, |last| last.parse().expect("a number"))
@@ -222,7 +222,7 @@ async fn commit_index_is_saved_when_log_is_idle() {
     let dir = tempfile::tempdir().expect("a folder");
     let mut store = open(dir.path());
     run(&mut store, LogOp::Append(0, 3, 3)).await;
-    // Twice: it may advance again without another append.
+    // Twice, because the commit index can advance again without another append.
     for index in [2, 3] {
         let (committed, syncs) = (Some(id(3, index)), store.stats.wal_syncs());
         store.log.save_committed(committed).await.expect("noted");
@@ -288,8 +288,7 @@ async fn all_writes_fail_after_fault() {
     assert_eq!(found, LogContents::default().after(LogOp::Append(0, 3, 3)));
 }
 
-/// An append as the thread finds it when the fault came between the check and the queue: however fast the thread is, it
-/// comes to this one after the fault.
+/// Queues an append without the fault check, as if the fault had occurred between the check and the send.
 fn queue_unchecked(store: &Store, index: u64, done: IOFlushed<TypeConfig>) {
     let write = LogWrite::Append {
         entries: vec![Entry::new_blank(id(3, index))],

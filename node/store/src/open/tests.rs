@@ -1,4 +1,4 @@
-//! A state, or a snapshot, that is ahead of its log.
+//! Tests opening a store whose state or snapshot is ahead of its log.
 
 use std::fs;
 use std::path::Path;
@@ -12,9 +12,9 @@ use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::snapshot::build;
 use crate::test_store::{append_up_to, log_id, open, write};
 
-/// What others have committed, of term 3.
+/// The last applied index. The other members committed it in term 3.
 const APPLIED: u64 = 8;
-/// Term and last index of entries that the log did not get to forget: of an older and of a newer leader that nobody followed.
+/// Term and last index of uncommitted entries left in the log, from an older and from a newer deposed leader.
 const SUPERSEDED_TAILS: [(u64, u64); 4] = [(2, 12), (4, 12), (4, APPLIED), (4, 6)];
 
 async fn dir_with_log(term: u64, last: u64) -> TempDir {

@@ -1,4 +1,4 @@
-//! A recovery that dies at any step, and is run again.
+//! Tests that a recovery which crashes at any step succeeds when it is run again.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use crate::rebuild::{NewCluster, RebuildError};
 use crate::test_store::{append_up_to, child_dir, open, run_crashing_child, write};
 use crate::{Options, RebuildSummary};
 
-/// Every step, with what a run after it finds: nothing of use, or something complete.
+/// Each crash point, and whether the staged data is complete by then.
 const CRASH_POINTS: [(&str, bool); 8] = [
     ("snapshot-before-manifest", false),
     ("recover-before-move", true),
@@ -38,7 +38,7 @@ fn new_cluster() -> NewCluster {
     }
 }
 
-/// A volume of a cluster, applied up to entry 5 with a log that ends at 9.
+/// Creates a member's volume whose state is at entry 5 and whose log ends at entry 9.
 async fn create_volume(dir: &Path) {
     let mut store = open(dir);
     store

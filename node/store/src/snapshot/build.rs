@@ -1,4 +1,4 @@
-//! Builds a snapshot: checkpoint, manifest, rename. Apply goes on meanwhile.
+//! Builds a snapshot: takes a RocksDB checkpoint, writes its manifest, and renames it into place. Does not block apply.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -46,8 +46,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     }
 }
 
-/// Makes the state as it is now the newest snapshot. The checkpoint flushes the state, so that what the snapshot covers
-/// is durable in both, and the log up to there may be purged. Blocking.
+/// Snapshots the current state, or returns the newest snapshot if it is up to date. The checkpoint flushes the state,
+/// so the log up to the snapshot may then be purged. Blocking.
 pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> {
     let _guard = shared.snapshot_lock.lock();
     let visible = shared.visible();
@@ -67,7 +67,7 @@ pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> 
     Ok(snapshot)
 }
 
-/// Moves a finished snapshot to its place and makes it the newest one.
+/// Renames a finished snapshot into place and makes it the newest. The previous one is deleted once it is unused.
 pub(super) fn promote_to_newest(
     shared: &SharedState,
     dir: &Path,
@@ -75,7 +75,7 @@ pub(super) fn promote_to_newest(
 ) -> Result<SnapshotDir, SnapshotError> {
     let target = shared.snapshots_dir.join(dir_name(manifest.meta.last_log_id.as_ref()));
     if target.exists() {
-        // Left by a crash before it became the newest, and not known to anybody.
+        // Left over from a crash before it became the newest, so nothing refers to it.
         fs::remove_dir_all(&target).map_err(SnapshotError::file("remove", &target))?;
     }
     durable::rename_and_sync(dir, &target).map_err(SnapshotError::file("rename", dir))?;
@@ -84,7 +84,7 @@ pub(super) fn promote_to_newest(
     if let Some(previous) = shared.snapshot.lock().replace(snapshot.clone()) {
         previous.mark_for_deletion();
     }
-    // Nobody waits for the rest of it any more.
+    // Any partial transfer is obsolete now.
     *shared.partial_snapshot.lock() = None;
     Ok(snapshot)
 }
@@ -103,7 +103,7 @@ fn create_checkpoint(
         .and_then(|checkpoint| checkpoint.create_checkpoint(&files))
         .map_err(SnapshotError::Checkpoint)?;
     crash_point::reach("build-after-checkpoint");
-    // Apply goes on meanwhile: only the checkpoint itself knows how far it is.
+    // Apply continues concurrently, so read the applied position from the checkpoint itself.
     let AppliedRow {
         last_applied,
         membership,
@@ -120,8 +120,8 @@ fn create_checkpoint(
     })
 }
 
-/// The files of a state in `folder`, each made durable; what does not belong to the state is removed. Only files that the
-/// `previous` snapshot has not are read: a state may be many gigabytes, and most of it has not changed.
+/// Syncs and checksums the state's files in `dir`, and deletes any others. Reuses the checksums of files shared with
+/// `previous`, because a state can be many gigabytes and is mostly unchanged.
 fn describe_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<SnapshotFile>, SnapshotError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).map_err(SnapshotError::file("list", dir))? {
@@ -140,8 +140,8 @@ fn describe_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<Snap
     Ok(found)
 }
 
-/// What `previous` says of the file at `path`, if it has the very same one under another link: RocksDB never changes a table
-/// that is written.
+/// Returns the manifest entry of `previous` for `path`, if both are hard links to the same file. RocksDB never modifies
+/// a finished table.
 fn find_linked_file(previous: &SnapshotDir, path: &Path, name: &str) -> Option<SnapshotFile> {
     let known = previous.manifest().files.iter().find(|file| file.name == name)?;
     let (old, new) = (fs::metadata(previous.file_path(name)).ok()?, fs::metadata(path).ok()?);

@@ -1,8 +1,12 @@
-//! Installs a snapshot as a new generation of the state, and finds the live generation at start.
+//! Installs a snapshot as a new generation of the state, and finds the live generation at startup.
 //!
-//! Order: the snapshot becomes this node's newest; its files become `gen-N+1`; `CURRENT` names that; readers see it. A
-//! crash before `CURRENT` leaves the old state and a newer snapshot, which is installed again at start. A crash
-//! after it leaves the new state, and openraft purges the log up to there.
+//! 1. The snapshot becomes this node's newest.
+//! 2. Its files are linked into `gen-N+1`.
+//! 3. `CURRENT` is switched to that generation.
+//! 4. Readers see the new state.
+//!
+//! A crash between steps 1 and 3 leaves the old state and a newer snapshot, which is installed again at startup. A
+//! later crash leaves the new state, and openraft purges the log up to it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,7 +27,7 @@ use crate::{crash_point, durable};
 const CURRENT: &str = "CURRENT";
 const GENERATION_PREFIX: &str = "gen-";
 
-/// Replaces the state by the one in `snapshot`. Blocking.
+/// Replaces the state with the one in `snapshot`, which must match `meta`. Blocking.
 pub(crate) fn install(shared: &SharedState, meta: &SnapshotMeta, snapshot: &SnapshotDir) -> Result<(), SnapshotError> {
     let _guard = shared.snapshot_lock.lock();
     let announced = &snapshot.manifest().meta;
@@ -62,7 +66,7 @@ fn mismatch_error(found: &SnapshotMeta, announced: &SnapshotMeta) -> SnapshotErr
     }
 }
 
-/// Makes `snapshot` this node's newest one, unless it is already.
+/// Links `snapshot` into the snapshots directory as this node's newest, unless it already is.
 fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<SnapshotDir, SnapshotError> {
     let current = shared.snapshot.lock().clone();
     if let Some(current) = current
@@ -80,7 +84,7 @@ fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<Snaps
     promote_to_newest(shared, &dir, snapshot.manifest().clone())
 }
 
-/// Links the immutable files of `snapshot` into the new folder `to`, copies the others, and makes them durable.
+/// Hard-links the immutable files of `snapshot` into the new directory `to`, copies the others, and syncs them.
 fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
     if to.exists() {
         fs::remove_dir_all(to).map_err(SnapshotError::file("remove", to))?;
@@ -109,7 +113,7 @@ fn set_current_generation(state_dir: &Path, number: u64) -> Result<(), SnapshotE
         .map_err(SnapshotError::file("write CURRENT in", state_dir))
 }
 
-/// Number of the live generation.
+/// Reads the number of the live generation from `CURRENT`.
 fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     let path = state_dir.join(CURRENT);
     let content = fs::read_to_string(&path).map_err(SnapshotError::file("read", &path))?;
@@ -120,7 +124,7 @@ fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     number.ok_or(SnapshotError::NoCurrent { path })
 }
 
-/// Opens the live state and the newest snapshot, and removes what a crash left of others.
+/// Opens the live generation and the newest snapshot, and deletes any others left by a crash.
 pub(crate) fn open_state(
     state_dir: &Path,
     snapshots_dir: &Path,
@@ -139,7 +143,8 @@ pub(crate) fn open_state(
         }
     }
     let state = VisibleState::load(Arc::new(Generation::open(&live, options, cache)?))?;
-    // After the state: a snapshot that cannot be read is removed, and a newer program may have written both.
+    // Do this after the state has opened. An unreadable snapshot is deleted, which must not happen if a newer binary
+    // wrote both.
     Ok((state, load_newest_snapshot(snapshots_dir)?))
 }
 

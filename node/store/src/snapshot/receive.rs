@@ -1,6 +1,8 @@
-//! Receives a snapshot into a folder of its own: in order, bounded by its manifest, checked file by file. Files that are
-//! there already, from a transfer that broke off or from the snapshot before, are not sent again: a state that grows while it
-//! is sent still arrives.
+//! Receives a snapshot into its own directory. Chunks must arrive in order and within the manifest's sizes, and each
+//! file's checksum is verified.
+//!
+//! Files that the node already has, from an interrupted transfer or its newest snapshot, are not sent again. A transfer
+//! therefore completes even if the state keeps growing.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};
@@ -14,7 +16,7 @@ use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
 use crate::snapshot_dir::{FILES, PartialSnapshot, SnapshotDir, SnapshotError, write_manifest};
 use crate::state::SharedState;
 
-/// Where snapshots of others are received. Cheap to clone.
+/// Accepts snapshots from the leader. Cheap to clone.
 #[derive(Clone)]
 pub struct SnapshotInbox {
     shared: Arc<SharedState>,
@@ -29,7 +31,7 @@ impl SnapshotInbox {
         }
     }
 
-    /// Numbers of the files of `manifest` that need not be sent.
+    /// Returns the indexes of the files in `manifest` that this node already has, and that need not be sent.
     pub fn existing_files(&self, manifest: &SnapshotManifest) -> Vec<u32> {
         self.find_existing(manifest)
             .into_iter()
@@ -37,8 +39,8 @@ impl SnapshotInbox {
             .collect()
     }
 
-    /// The files of `manifest` that this node has: a transfer that broke off has brought them, or they are in its newest
-    /// snapshot, which may have come from the same member.
+    /// Finds the files of `manifest` in an interrupted transfer or in the newest snapshot, which may have come from the
+    /// same member.
     fn find_existing(&self, manifest: &SnapshotManifest) -> Vec<(u32, PathBuf)> {
         let partial = self.shared.partial_snapshot.lock();
         let newest = self.shared.snapshot.lock().clone();
@@ -60,10 +62,10 @@ impl SnapshotInbox {
             .collect()
     }
 
-    /// Starts to receive the snapshot that `manifest` describes. Blocking.
+    /// Starts receiving the snapshot that `manifest` describes. Blocking.
     ///
     /// # Errors
-    /// If the manifest is refused, or there is no place.
+    /// If the manifest is invalid, or the directory cannot be prepared.
     pub fn begin(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, SnapshotError> {
         manifest.check()?;
         let number = self.transfer_count.fetch_add(1, Ordering::Relaxed);
@@ -71,12 +73,12 @@ impl SnapshotInbox {
         let files = dir.join(FILES);
         fs::create_dir_all(&files).map_err(SnapshotError::file("create", &files))?;
         let snapshot = SnapshotDir::new(dir, manifest);
-        // Whatever happens to it, nobody needs the folder once it is installed or given up.
+        // The directory is temporary, whether the snapshot is installed or abandoned.
         snapshot.mark_for_deletion();
         let mut complete = BTreeSet::new();
         for (number, from) in self.find_existing(snapshot.manifest()) {
             let to = files.join(from.file_name().unwrap_or_default());
-            // Not every file system has links.
+            // Not every file system supports hard links.
             let linked = fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop));
             linked.map_err(SnapshotError::file("copy", &from))?;
             complete.insert(number);
@@ -94,16 +96,17 @@ impl SnapshotInbox {
     }
 }
 
-/// What tells two files apart.
+/// Two files are considered equal if their name, length and checksum match.
 fn file_identity(file: &SnapshotFile) -> (&str, u64, u32) {
     (&file.name, file.length, file.crc32c)
 }
 
-/// One snapshot on its way in. Dropped before [`Self::finish`], it leaves what is complete for the next one.
+/// An incoming snapshot transfer. If dropped before [`Self::finish`], its complete files are kept for the next
+/// transfer.
 pub struct SnapshotReceiver {
     shared: Arc<SharedState>,
     snapshot: SnapshotDir,
-    /// Numbers of the files that are whole, those that were there before among them.
+    /// Indexes of the complete files, including those that the node already had.
     complete: BTreeSet<u32>,
     file_index: usize,
     offset: u64,
@@ -112,10 +115,11 @@ pub struct SnapshotReceiver {
 }
 
 impl SnapshotReceiver {
-    /// Takes the next piece. Blocking.
+    /// Writes the next chunk. Blocking.
     ///
     /// # Errors
-    /// If it does not follow the one before, or a file is not what its manifest says; the transfer is over then.
+    /// If the chunk is out of order, or a file does not match the manifest. The transfer cannot continue after an
+    /// error.
     pub fn write(&mut self, chunk: &SnapshotChunk) -> Result<(), SnapshotError> {
         self.finish_full_files()?;
         let file = index_to_u32(self.file_index);
@@ -138,10 +142,10 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// The received snapshot, complete, checked and durable; to be installed. Blocking.
+    /// Verifies and syncs the received snapshot, and returns it for installation. Blocking.
     ///
     /// # Errors
-    /// If something is missing or damaged.
+    /// If a file is incomplete or corrupt.
     pub fn finish(mut self) -> Result<SnapshotDir, SnapshotError> {
         self.finish_full_files()?;
         if self.expected_file().is_some() {
@@ -174,7 +178,7 @@ impl SnapshotReceiver {
         }
     }
 
-    /// Closes the current file and empty ones after it, as far as they are complete.
+    /// Syncs, verifies and closes the current file if it is complete, and advances past any empty or existing files.
     fn finish_full_files(&mut self) -> Result<(), SnapshotError> {
         while let Some(expected) = self.expected_file().cloned() {
             if self.complete.contains(&index_to_u32(self.file_index)) {

@@ -1,4 +1,4 @@
-//! Snapshots from end to end, and what a crash at each step leaves behind.
+//! End-to-end snapshot tests, including a crash at each step of building and installing.
 
 use std::fs;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn temp_dir() -> TempDir {
     tempfile::tempdir().expect("a folder")
 }
 
-/// A state of `values` values, large ones among them, as of entry `index`, and a log up to there.
+/// Fills the log and state up to entry `index`, with `values` keys of which some are large.
 async fn fill(store: &mut Store, index: u64, values: u64) {
     append_up_to(store, index).await;
     let mut changes = vec![
@@ -127,7 +127,7 @@ async fn newest_snapshot_is_chosen_by_index_not_name() {
     let dir = temp_dir();
     let mut store = open(dir.path());
     fill(&mut store, 9, 3).await;
-    // Nobody cleans up after a crash.
+    // Skip the destructor, as a crash would.
     std::mem::forget(build(&mut store).await);
     fill(&mut store, 10, 3).await;
     drop(build(&mut store).await);
@@ -205,12 +205,12 @@ async fn corrupt_or_out_of_order_transfer_is_rejected() {
     let result = overflowing.write(&too_much);
     assert!(matches!(result, Err(SnapshotError::OutOfOrder { .. })), "{result:?}");
 
-    // What was whole of the last one is kept for the next.
+    // The complete files of the last transfer are kept for the next one.
     drop((damaged, overflowing));
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["incoming-2"]);
 }
 
-/// How many of the files with these numbers hold rows.
+/// Counts the SST files among the given file indexes.
 fn count_sst_files(snapshot: &SnapshotDir, numbers: &[u32]) -> usize {
     let files = &snapshot.manifest().files;
     let names = numbers.iter().map(|number| &files[*number as usize].name);
@@ -240,7 +240,7 @@ async fn interrupted_transfer_resumes_with_missing_files() {
     let result = interrupted.finish();
     assert!(matches!(result, Err(SnapshotError::Incomplete { file }) if file == last));
 
-    // Meanwhile the leader has gone on: what it wrote before did not change.
+    // The leader has advanced in the meantime, but its older files are unchanged.
     fill(&mut leader, 51, 3).await;
     let second = build(&mut leader).await;
     let existing = follower.inbox.existing_files(second.manifest());
@@ -259,7 +259,7 @@ async fn interrupted_transfer_resumes_with_missing_files() {
     install(&mut follower, &second.manifest().meta, received).await;
     assert_eq!(dump(&follower), dump(&leader));
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["51-3-1"]);
-    // And so on: while one is sent, the log behind it may be purged again.
+    // The same holds for the next snapshot, which is needed if the log is purged again during a transfer.
     fill(&mut leader, 52, 3).await;
     let third = build(&mut leader).await;
     assert!(count_sst_files(&third, &follower.inbox.existing_files(third.manifest())) > 0);
@@ -339,13 +339,14 @@ async fn snapshot_with_mismatched_metadata_is_rejected() {
     );
 }
 
-/// Where a crash leaves the state: as it was, or with what was being done.
+/// The crash points of building a snapshot.
 const BUILD_CRASH_POINTS: [&str; 4] = [
     "build-after-checkpoint",
     "snapshot-before-manifest",
     "build-before-rename",
     "snapshot-after-rename",
 ];
+/// The crash points of installing a snapshot, and whether a restart ends up with the new state.
 const INSTALL_CRASH_POINTS: [(&str, bool); 5] = [
     ("snapshot-before-manifest", false),
     ("snapshot-after-rename", true),

@@ -1,4 +1,6 @@
-//! The batch in the making: changes of earlier entries of a chunk, visible to the later ones before anything is written.
+//! Turns the rules' changes into database rows, and stages them so that later entries of a batch see earlier ones.
+//!
+//! Also maintains the secondary indexes and the live-value rows. Nothing is written until `commit`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -20,20 +22,20 @@ use crate::replica_hash::RowHash;
 use crate::state::VisibleState;
 use crate::view::rows::{Rows, View, descendants};
 
-/// The state as published, with the changes of this chunk on top.
+/// The visible state with the current batch's changes layered on top.
 pub(crate) struct Overlay {
     base: Arc<VisibleState>,
-    /// Rows as they are after the last change. In order, as the database takes them in fastest.
+    /// The staged rows. Sorted by key, because RocksDB inserts them fastest in order.
     rows: RowChanges,
-    /// Bytes of all that was written to them.
+    /// Total size of all staged writes, including overwritten ones.
     bytes: usize,
-    /// Namespaces that changed; none is a deleted one.
+    /// The changed namespaces. `None` is a deletion.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
     changes_api_keys: bool,
-    /// Where the audit chain ends, once an event was added. Its row is written with the others at the end.
+    /// The new head of the audit chain, if an event was appended. Its row is written once, at commit.
     audit_head: Option<AuditHead>,
-    /// Of what the present entry has written.
+    /// Hash of the rows written by the current entry.
     row_hash: RowHash,
 }
 
@@ -98,6 +100,7 @@ impl Rows for Overlay {
 }
 
 impl View<Overlay> {
+    /// Starts an empty batch on top of `base`.
     pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
@@ -111,14 +114,14 @@ impl View<Overlay> {
         })
     }
 
-    /// Bytes that the batch has by now.
+    /// Returns the size of the writes staged so far.
     pub(super) fn batch_bytes(&self) -> usize {
         self.0.bytes
     }
 
-    /// Takes up the changes of one entry; a hash of what they wrote.
+    /// Stages the changes of one entry, and returns the hash of the rows that they write.
     pub(crate) fn stage(&mut self, mut changes: Vec<Change>) -> Result<RowHash, ReadError> {
-        // The row of a live value is made of its version.
+        // Stage versions first, because a live row is built from its version.
         changes.sort_by_key(|change| !matches!(change, Change::PutVersion(_)));
         changes.into_iter().try_for_each(|change| self.stage_change(change))?;
         Ok(std::mem::take(&mut self.0.row_hash))
@@ -207,7 +210,7 @@ impl View<Overlay> {
         Ok(())
     }
 
-    /// The row of the live value, and one of its own for an entry that has more to say.
+    /// Stages a key's live row, and its `ConfigEntry` row unless that would only name the live version.
     fn put_entry(&mut self, entry: &ConfigEntry) -> Result<(), ReadError> {
         let ConfigEntry {
             namespace, key, live, ..
@@ -236,7 +239,7 @@ impl View<Overlay> {
         Ok(())
     }
 
-    /// Writes a request, and moves it between the lists.
+    /// Stages a request and updates the indexes that list it.
     fn put_request(&mut self, request: &PublishRequest) -> Result<(), ReadError> {
         let before = self.request(&request.id)?;
         let moved_from = before.as_ref().map(|before| before.state);
@@ -255,7 +258,7 @@ impl View<Overlay> {
         Ok(())
     }
 
-    /// Lists the request under its namespace and every one above it, and among the open ones for as long as it is open.
+    /// Indexes the request under its namespace and each ancestor, and in the open-request index while it is open.
     fn index_request_in_subtrees(&mut self, before: Option<RequestState>, request: &PublishRequest) {
         let (was_open, is_open) = (before.is_some_and(|state| !state.is_final()), !request.state.is_final());
         if before.is_some() && was_open == is_open {
@@ -300,7 +303,7 @@ impl View<Overlay> {
         self.set(key, Some(codec::encode(record)));
     }
 
-    /// Writes a row without content.
+    /// Stages an index row, which has an empty value.
     fn put_index_row(&mut self, key: Vec<u8>) {
         self.set(key, Some(Vec::new()));
     }
@@ -315,7 +318,7 @@ impl View<Overlay> {
         self.0.rows.insert(key, row);
     }
 
-    /// Writes everything in one batch together with how far the state then is; the state to publish.
+    /// Writes the staged rows and `applied` atomically, and returns the new state for readers.
     pub(crate) fn commit(mut self, applied: AppliedRow) -> Result<VisibleState, rocksdb::Error> {
         if let Some(head) = self.0.audit_head.take() {
             self.put(keys::AUDIT_HEAD.to_vec(), &head);
@@ -358,7 +361,7 @@ impl View<Overlay> {
     }
 }
 
-/// The row of a live value that was written before, or is large.
+/// Builds the live row for `version`: inline if its value is small, otherwise only its number.
 fn live_row(version: Version) -> LiveRow {
     let bytes = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
     if bytes < LARGE_VALUE_BYTES {

@@ -1,4 +1,4 @@
-//! Applies entries outside of Raft, where there is no cluster to ask: what a volume or a backup still holds.
+//! Applies log entries offline, without Raft, to rebuild the state from a surviving volume or a backup.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ use super::{ApplyBatch, ApplyError};
 use crate::model::{Entry, LogId, StoredMembership, Verdict};
 use crate::state::SharedState;
 
-/// Why an entry cannot be applied.
+/// An error while replaying an entry.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// It does not follow the one before.
+    /// The entry does not directly follow the last applied one.
     #[error("log entry {found} does not follow {before}: a part of the log is missing")]
     Gap {
         /// Last applied index.
@@ -19,24 +19,18 @@ pub enum ReplayError {
         /// Index of the entry.
         found: u64,
     },
-    /// It cannot be applied; the text names the cause.
+    /// The state machine failed on the entry.
     #[error("failed to apply log entry {index}: {detail}")]
-    Apply {
-        /// Its index.
-        index: u64,
-        /// Why.
-        detail: String,
-    },
+    Apply { index: u64, detail: String },
 }
 
-/// Applies one entry after the other.
+/// Applies consecutive entries to the state, in batches.
 pub(crate) struct Replay<'s> {
     shared: &'s Arc<SharedState>,
     batch: ApplyBatch,
 }
 
 impl<'s> Replay<'s> {
-    /// On the state as it is.
     pub(crate) fn new(shared: &'s Arc<SharedState>) -> Self {
         Self {
             shared,
@@ -44,7 +38,7 @@ impl<'s> Replay<'s> {
         }
     }
 
-    /// Applies `entry`, which must follow.
+    /// Applies `entry`, which must directly follow the last applied one.
     pub(crate) fn apply(&mut self, entry: Entry) -> Result<(), ReplayError> {
         let found = entry.log_id.index;
         if let Some(before) = self.batch.applied.last_applied
@@ -65,7 +59,7 @@ impl<'s> Replay<'s> {
         Ok(())
     }
 
-    /// Writes what is left; the last applied entry.
+    /// Writes the last batch, and returns the ID of the last applied entry.
     pub(crate) fn finish(self) -> Result<Option<LogId>, ReplayError> {
         let last = self.batch.applied.last_applied;
         if !self.batch.results.is_empty() {
@@ -77,7 +71,8 @@ impl<'s> Replay<'s> {
         Ok(last)
     }
 
-    /// Applies one entry that may leave indexes out, and makes `membership` that of the state.
+    /// Applies a single entry, whose index may skip ahead, and replaces the membership. Writes nothing if it is
+    /// rejected.
     pub(crate) fn apply_with_membership(
         shared: &'s Arc<SharedState>,
         entry: Entry,

@@ -1,4 +1,4 @@
-//! What a crash leaves of the state.
+//! Tests that a crash during apply never leaves a partly applied entry.
 
 use confman_core::entry::ConfigEntry;
 use confman_core::state::Change;
@@ -9,10 +9,10 @@ use crate::Store;
 use crate::keys::Family;
 use crate::test_store::{child_dir, dump, open, run_crashing_child, write};
 
-/// Entries that are applied before the process would end by itself.
+/// Number of entries that the child process applies if it does not crash.
 const ENTRIES: u64 = 3;
 
-/// Applies the entry `index`, which publishes a version, and has it reach the disk.
+/// Applies entry `index`, which publishes a version, and flushes it to disk.
 fn apply(store: &Store, index: u64) {
     let entry = ConfigEntry::plain(&path("/a"), &key("K"), index);
     let published = version("/a", "K", index, "value");
@@ -30,7 +30,7 @@ fn apply(store: &Store, index: u64) {
     flushed.expect("the state reaches the disk");
 }
 
-/// Not a test of its own: what [`crash_while_applying_leaves_whole_entries`] starts.
+/// The child process of [`crash_while_applying_leaves_whole_entries`]. Does nothing when run as an ordinary test.
 #[test]
 fn child_applies() {
     if let Some(dir) = child_dir() {

@@ -1,4 +1,4 @@
-//! Pages of the audit: of everything, or of a namespace and those below it.
+//! Reads pages of the audit log, for the whole cluster or for a namespace subtree.
 
 use std::ops::Bound;
 
@@ -11,47 +11,46 @@ use super::rows::Rows as _;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
 
-/// About how many bytes an event has that is found through the index.
+/// Size charged to the page budget for an event that is found through the subtree index.
 const INDEXED_EVENT_BYTES: usize = 512;
 
-/// Place of an audit event in the whole audit.
+/// The position of an event in the audit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AuditPosition {
-    /// Log index.
+    /// Index of the log entry that produced the event.
     pub index: u64,
-    /// 0, 1, … among the events of one log entry.
+    /// Zero-based position among that entry's events.
     pub seq: u32,
 }
 
-/// A part of the audit. To go on, put [`Page::next`] as an excluded bound at the end that was being read.
+/// A range of the audit log. For the next page, use [`Page::next`] as an excluded bound at the end where reading began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuditRange {
-    /// Oldest event.
+    /// The bound at the old end.
     pub from: Bound<AuditPosition>,
-    /// Newest event.
+    /// The bound at the new end.
     pub to: Bound<AuditPosition>,
-    /// Which comes first.
     pub order: Order,
-    /// Most events on the page.
+    /// Maximum number of events on the page.
     pub limit: usize,
-    /// Most events that are looked at for the page: it may end before it is full, or even empty.
+    /// Maximum number of events to scan. A page may therefore be short or empty without being the last.
     pub walk: usize,
 }
 
-/// What becomes of an event on its way to a page.
+/// A filter's decision on one audit event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FilterAction {
-    /// It is put on the page.
+    /// Include the event.
     Keep,
-    /// It is left out.
+    /// Skip the event.
     PassOver,
-    /// It is left out, and so is everything behind it: this is the last page.
+    /// Skip the event and stop; this is the last page.
     End,
 }
 
 impl SnapshotView<'_> {
-    /// Audit events of `path` and every namespace below it, of all for `/`, as far as `take` keeps them. The next page
-    /// begins behind the last event that was looked at.
+    /// Returns a page of the audit events in the subtree at `path` that `filter` keeps. The next page starts after the
+    /// last event scanned.
     pub fn audit_below(
         &self,
         path: &NamespacePath,
@@ -67,7 +66,7 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// As [`Self::audit_below`], with the events of ancestors that changed the effective values of `path`.
+    /// Like [`Self::audit_below`], but includes ancestors' events that changed the effective values of `path`.
     pub fn audit_with_inherited(
         &self,
         path: &NamespacePath,

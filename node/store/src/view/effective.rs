@@ -1,4 +1,4 @@
-//! The effective view of a namespace, read row by row: only keys that are on the page are looked up.
+//! Reads a namespace's effective view by merging its keys with inherited ones. Loads only the values on the page.
 
 use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::entry::Version;
@@ -12,7 +12,7 @@ use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::{View, config_key_from_row};
 
-/// The live keys of one namespace, in order.
+/// Iterates over the live keys defined in one namespace, in order.
 struct OwnKeys<'v, 'r> {
     view: &'v SnapshotView<'r>,
     namespace: &'v NamespacePath,
@@ -28,16 +28,16 @@ impl Iterator for OwnKeys<'_, '_> {
         };
         let own = config_key_from_row(self.namespace, row_key).and_then(|key| self.view.own_key(self.namespace, key));
         self.rows.next();
-        // What has a live row is live.
+        // A key with a live row must have a live entry.
         let missing = ReadError::Missing { prefix: keys::ENTRIES };
         Some(own.and_then(|own| own.ok_or(missing)))
     }
 }
 
 impl<'r> View<SnapshotRows<'r>> {
-    /// Hands each value that is seen in the first namespace of `layers` to `take`, by key, while there is room. `layers`
-    /// are the namespaces that it inherits from, itself included, nearest first. Some key if more are left: the `after` of
-    /// the next page.
+    /// Passes each effective value to `visit` in key order, until `budget` is used up. `layers` is the namespace
+    /// followed by those that it inherits from, nearest first. Returns the `after` of the next page, or `None` on the
+    /// last.
     pub fn effective_versions(
         &self,
         layers: &[NamespacePath],
@@ -60,7 +60,7 @@ impl<'r> View<SnapshotRows<'r>> {
         Ok(last.or_else(|| after.cloned()).filter(|_| more))
     }
 
-    /// The value of `key` that is seen in the first namespace of `layers`; none if there is none.
+    /// Returns the effective value of `key` in the first namespace of `layers`, if it has one.
     pub fn effective_version(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let mut found = Vec::new();
         for (layer, namespace) in layers.iter().enumerate() {
@@ -80,7 +80,7 @@ impl<'r> View<SnapshotRows<'r>> {
         version.ok_or(ReadError::Missing { prefix: keys::LIVE })
     }
 
-    /// What the view must know of a live key; none if it is not live.
+    /// Returns the live version number and final flag of `key`, or `None` if it has no live value.
     fn own_key(&self, namespace: &NamespacePath, key: ConfigKey) -> Result<Option<OwnKey>, ReadError> {
         let entry = self.entry(namespace, &key)?;
         let live = entry.and_then(|entry| Some((entry.live?, entry.meta.is_final)));
@@ -152,7 +152,7 @@ mod tests {
         changes.extend(publish("/a", "FIXED", "a", false));
         changes.extend(publish("/a", "NEAR", "a", false));
         changes.extend(publish("/a/b", "OWN", "b", false));
-        // Neither neighbours nor what is deleted, however final it was.
+        // Neither a sibling's keys nor a deleted key may appear, even if it was final.
         changes.extend(publish("/a-b", "OTHER", "x", false));
         changes.extend(publish("/", "GONE", "x", true));
         changes.push(entry("/", "GONE", None, true));

@@ -1,4 +1,4 @@
-//! Lists of rows in key order, in pages that are bounded by number and by bytes.
+//! Lists rows in key order, in pages bounded by item count and by bytes.
 
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::cluster::StampKey;
@@ -12,23 +12,23 @@ use crate::codec::LiveRow;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
 
-/// More bytes than any page has room for.
+/// A row size that uses up any budget. A scan callback returns it to end the page.
 pub(super) const PAGE_IS_FULL: usize = usize::MAX;
 
-/// Room on a page, or what of it is left: a page of several scans has one.
+/// The remaining capacity of a page. Several scans that fill one page share one budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageBudget {
-    /// Most items.
+    /// Remaining number of items.
     pub items: usize,
-    /// Bytes of rows after which a page ends even with fewer items; the last row may be larger.
+    /// Remaining bytes. The last row may exceed this.
     pub bytes: usize,
 }
 
 impl PageBudget {
-    /// Most bytes of rows that a page holds in memory.
+    /// The default byte budget, which bounds the memory of one page.
     pub const BYTES: usize = 4 << 20;
 
-    /// Room for `items`.
+    /// Creates a budget of `items` with the default byte limit.
     pub const fn for_items(items: usize) -> Self {
         Self {
             items,
@@ -36,7 +36,7 @@ impl PageBudget {
         }
     }
 
-    /// True if nothing more may be put on the page.
+    /// Returns true if the page is full.
     pub const fn is_used_up(&self) -> bool {
         self.items == 0 || self.bytes == 0
     }
@@ -47,41 +47,37 @@ impl PageBudget {
     }
 }
 
-/// The live versions of some keys of a namespace.
+/// Selects a range of live keys in a namespace.
 #[derive(Clone, Copy, Debug)]
 pub struct LiveRange<'a> {
-    /// The namespace.
     pub namespace: &'a NamespacePath,
-    /// What the keys begin with.
+    /// Only keys that start with this prefix.
     pub prefix: &'a str,
-    /// The key before the first.
+    /// Start after this key.
     pub after: Option<&'a ConfigKey>,
 }
 
-/// A part of a list.
+/// One page of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page<T, C> {
-    /// The items.
     pub items: Vec<T>,
-    /// Where the next page begins: pass it as `after` or `before`. None if this was the last one.
+    /// The cursor to pass as `after` or `before` for the next page, or `None` if this is the last.
     pub next: Option<C>,
 }
 
-/// Which end of a list comes first.
+/// The sort order of a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// Oldest first.
     OldestFirst,
-    /// Newest first.
     NewestFirst,
 }
 
-/// Rows of one family between two keys.
+/// A key range in one column family, and the direction in which to scan it.
 pub(super) struct Scan {
     family: Family,
-    /// First key.
+    /// Inclusive lower bound.
     pub(super) from: Vec<u8>,
-    /// First key after the last; none for the end of the family.
+    /// Exclusive upper bound, or `None` for the end of the column family.
     pub(super) to: Option<Vec<u8>>,
     pub(super) order: Order,
 }
@@ -96,7 +92,7 @@ impl Scan {
         }
     }
 
-    /// Begins after `key`.
+    /// Starts the scan after `key`, if given.
     pub(super) fn after(mut self, key: Option<Vec<u8>>) -> Self {
         if let Some(mut key) = key {
             key.push(0);
@@ -105,7 +101,7 @@ impl Scan {
         self
     }
 
-    /// Ends before `key`, and begins there.
+    /// Reverses the scan, starting just below `key` if given.
     pub(super) fn backwards_from(mut self, key: Option<Vec<u8>>) -> Self {
         if key.is_some() {
             self.to = key;
@@ -116,8 +112,8 @@ impl Scan {
 }
 
 impl View<super::SnapshotRows<'_>> {
-    /// Calls `take`, which says how many bytes it read, for each row of `scan` while there is room; true if rows were
-    /// left.
+    /// Calls `visit` for each row until `budget` is used up; `visit` returns the bytes to charge. Returns true if rows
+    /// remain.
     pub(super) fn scan(
         &self,
         scan: Scan,
@@ -162,18 +158,18 @@ impl View<super::SnapshotRows<'_>> {
 }
 
 impl SnapshotView<'_> {
-    /// How many keys of `namespace` have a live value; stops to count at `limit`.
+    /// Counts the keys in `namespace` that have a live value, up to `limit`.
     pub fn count_live(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
         let rows = self.0.keys(Family::State, &keys::live_prefix(namespace, ""), limit)?;
         Ok(rows.len())
     }
 
-    /// The keys of `namespace` that are deleted, among the first `limit` that are deleted or described.
+    /// Returns the deleted keys in `namespace`, scanning at most `limit` of the keys that have a `ConfigEntry` row.
     pub fn deleted_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
         self.filter_entry_keys(namespace, limit, |entry| entry.live.is_none())
     }
 
-    /// The keys of `namespace` that are live and final.
+    /// Returns the live keys in `namespace` that are marked final.
     pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         self.filter_entry_keys(namespace, usize::MAX, |entry| {
             entry.live.is_some() && entry.meta.is_final
@@ -196,8 +192,8 @@ impl SnapshotView<'_> {
         Ok(found)
     }
 
-    /// Hands each live version of `range` to `take`, by key, while there is room. Some key if more are left: the `after`
-    /// of the next page.
+    /// Passes each live version in `range` to `visit` in key order, until `budget` is used up. Returns the `after` of
+    /// the next page, or `None` on the last.
     pub fn live_versions(
         &self,
         range: LiveRange<'_>,
@@ -227,7 +223,7 @@ impl SnapshotView<'_> {
         Ok(last.filter(|_| more))
     }
 
-    /// Versions of a key before number `before`, newest first.
+    /// Returns a page of a key's versions numbered below `before`, newest first.
     pub fn versions(
         &self,
         namespace: &NamespacePath,
@@ -246,7 +242,7 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Drafts of `namespace`, by key.
+    /// Returns a page of the drafts in `namespace`, ordered by key.
     pub fn drafts(
         &self,
         namespace: &NamespacePath,
@@ -264,7 +260,8 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Hands every delivery that is not finished to `take`, by id. Takes time in proportion to their number.
+    /// Passes every unfinished webhook delivery to `visit`, ordered by ID. Not paged, so the time grows with their
+    /// number.
     pub fn deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
         let scan = Scan::prefix(Family::State, vec![keys::DELIVERIES]);
         let mut budget = PageBudget {
@@ -278,7 +275,8 @@ impl SnapshotView<'_> {
         Ok(())
     }
 
-    /// API keys by name, also those that have ended; only those that are `wanted`, so that a page tells of no other.
+    /// Returns a page of API keys by name, including expired and revoked ones. Filters before paging, so that the
+    /// cursor never reveals a key that `filter` hides.
     pub fn api_keys(
         &self,
         after: Option<&str>,
@@ -299,7 +297,6 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Every stamp key.
     pub fn stamp_keys(&self) -> Result<Vec<StampKey>, ReadError> {
         let mut found = Vec::new();
         self.scan(

@@ -1,4 +1,4 @@
-//! Lists of publish requests: by state, of a namespace, and of a namespace with those below it.
+//! Lists publish requests by state, by namespace, or by namespace subtree.
 
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::publish_request::{PublishRequest, RequestState};
@@ -10,19 +10,19 @@ use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::Rows as _;
 
-/// The requests of a namespace and those below it.
+/// Selects the requests in a namespace subtree.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestRange<'a> {
-    /// The namespace.
+    /// The root of the subtree.
     pub below: &'a NamespacePath,
-    /// Whether only those are looked at on which people still have a say.
+    /// Whether to include only requests that are not in a final state.
     pub only_open: bool,
-    /// The request after the first: log index of its submission, and id.
+    /// Start before this request, given as the log index of its submission and its ID.
     pub before: Option<&'a (u64, RequestId)>,
 }
 
 impl SnapshotView<'_> {
-    /// Requests in `state`, by id.
+    /// Returns a page of the requests in `state`, ordered by ID.
     pub fn requests_by_state(
         &self,
         state: RequestState,
@@ -42,14 +42,14 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// The ids of all requests in `state`, without reading the requests.
+    /// Returns the IDs of all requests in `state`, without loading the requests.
     pub fn request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
         let prefix = keys::requests_by_state(state);
         let rows = self.0.keys(Family::State, &prefix, usize::MAX)?;
         rows.iter().map(|row| parse_request_id(&row[prefix.len()..])).collect()
     }
 
-    /// How many requests are in `state`; stops to count at `limit`.
+    /// Counts the requests in `state`, up to `limit`.
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
         let scan = Scan::prefix(Family::State, keys::requests_by_state(state));
         let mut found = 0;
@@ -60,13 +60,13 @@ impl SnapshotView<'_> {
         Ok(found)
     }
 
-    /// How many requests of `namespace` are open; stops to count at `limit`.
+    /// Counts the open requests in `namespace`, up to `limit`.
     pub fn count_open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
         let rows = self.0.keys(Family::State, &keys::open_requests(namespace), limit)?;
         Ok(rows.len())
     }
 
-    /// The first `limit` open requests of `namespace`, by id.
+    /// Returns the first `limit` open requests in `namespace`, ordered by ID.
     pub fn open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, ReadError> {
         let prefix = keys::open_requests(namespace);
         let rows = self.0.keys(Family::State, &prefix, limit)?;
@@ -74,8 +74,8 @@ impl SnapshotView<'_> {
         requests.map(|request| Ok(request?.0)).collect()
     }
 
-    /// Hands each request of `range` to `keep`, the last submitted first, until it has kept `limit` of them or as many
-    /// requests were looked at as there is room for: a page may have fewer items than asked for and not be the last.
+    /// Returns a page of up to `limit` requests that `keep` maps to `Some`, newest first. Every scanned request is
+    /// charged to `budget`, so a page may be short without being the last.
     pub fn requests_below<T>(
         &self,
         range: RequestRange<'_>,
@@ -98,7 +98,7 @@ impl SnapshotView<'_> {
             let submitted = request.steps.first().map_or(0, |step| step.position.index);
             last = Some((submitted, request.id.clone()));
             items.extend(keep(request));
-            // No room is left once the page is full.
+            // Use up the budget once the page is full.
             Ok(if items.len() == limit { usize::MAX } else { bytes })
         })?;
         Ok(Page {
@@ -107,7 +107,7 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// The request that an index row names, and about how many bytes it has.
+    /// Loads the request that an index row names, and estimates its size in bytes.
     fn indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
         let request = self.request(&parse_request_id(id)?)?.ok_or(MISSING_REQUEST)?;
         let sizes = request
@@ -149,7 +149,7 @@ mod tests {
         (dir, store)
     }
 
-    /// Ids of a page, and where the next one begins.
+    /// Returns the request IDs on one page, and the cursor of the next.
     fn page(
         store: &Store,
         (below, only_open): (&str, bool),

@@ -1,4 +1,4 @@
-//! The rules' view of the state over anything that can find a row: a snapshot of the database, or a batch in the making.
+//! Implements the rules' `StateView` over any source of rows: a database snapshot, the latest rows, or a staged batch.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -20,36 +20,34 @@ use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::state::NamespaceMap;
 
-/// Finds rows by key, and namespaces in memory.
+/// A source of database rows and in-memory namespaces for a [`View`].
 pub trait Rows {
-    /// The record under `key`.
+    /// Reads and decodes the row at `key`.
     fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
-    /// The namespace at `path`.
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>>;
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
-    /// The cluster record.
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
-    /// Where the audit chain ends; none before the first event.
+    /// Returns the head of the audit chain, or `None` before the first event.
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
         self.record(Family::State, keys::AUDIT_HEAD)
     }
-    /// The first `limit` keys of rows that begin with `prefix`.
+    /// Returns the first `limit` row keys that start with `prefix`.
     fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError>;
 }
 
-/// The namespaces of `map` strictly below `path`.
+/// Iterates over the namespaces in `map` that are strictly below `path`.
 pub(crate) fn descendants<'m>(
     map: &'m NamespaceMap,
     path: &'m NamespacePath,
 ) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
-    // Between "/a" and "/a/b" sort neighbours like "/a-b", which begin with "/a" too.
+    // Siblings such as "/a-b" also start with "/a", and sort between "/a" and "/a/b".
     map.range::<NamespacePath, _>((Bound::Excluded(path), Bound::Unbounded))
         .take_while(|(candidate, _)| candidate.as_str().starts_with(path.as_str()))
         .filter(|(candidate, _)| candidate.is_below(path))
 }
 
-/// The config key at the end of the key of a live row.
+/// Extracts the config key from the key of a live row.
 pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
     let prefix = keys::live_prefix(namespace, "").len();
     let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
@@ -57,17 +55,17 @@ pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> 
         .ok_or(ReadError::Missing { prefix: keys::LIVE })
 }
 
-/// The replicated state at one moment.
+/// Typed access to the replicated state, on top of the row source `R`.
 pub struct View<R>(pub(crate) R);
 
 impl<R: Rows> View<R> {
-    /// The live version of a key; none if it is deleted or was never there. One look-up, two for a large value.
+    /// Returns a key's live version, or `None` if it is deleted or never existed. One lookup, or two for a large value.
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let row: Option<LiveRow> = self.0.record(Family::State, &keys::live(namespace, key))?;
         row.map(|row| self.resolve_live_row(namespace, key, row)).transpose()
     }
 
-    /// The first `limit` keys of `namespace` that have a live value and begin with `prefix`.
+    /// Returns the first `limit` keys in `namespace` that have a live value and start with `prefix`.
     pub fn live_keys(
         &self,
         namespace: &NamespacePath,
@@ -98,7 +96,7 @@ impl<R: Rows> View<R> {
 }
 
 impl<R: Rows> View<R> {
-    /// The API key whose text has the digest `hash`, also when it has ended.
+    /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
         match self.first_key_suffix(&keys::api_keys_by_hash(hash))? {
             Some(name) => self.api_key(&name),
@@ -106,7 +104,7 @@ impl<R: Rows> View<R> {
         }
     }
 
-    /// What follows `prefix` in the first key that begins with it.
+    /// Returns the rest of the first row key that starts with `prefix`.
     fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
         let first = self.0.keys(Family::State, prefix, 1)?;
         let rest = first.first().and_then(|key| key.get(prefix.len()..));

@@ -1,4 +1,4 @@
-//! Listings, indexes and single reads over a state that was written without the rules.
+//! Tests lists, indexes and single reads on a state that is written directly, without the rules.
 
 use std::ops::Bound;
 
@@ -84,7 +84,7 @@ fn audit(at: &str, index: u64, seq: u32) -> Change {
     Change::AppendAudit(Box::new(audit_event(at, index, seq)))
 }
 
-/// Live versions of `/a` that begin with a prefix, after a key, and where they go on.
+/// Lists the live versions in `/a` by prefix, and returns the cursor of the next page.
 fn list_live(
     store: &Store,
     prefix: &str,

@@ -1,4 +1,4 @@
-//! Damaged, cut and missing files: a node that may have forgotten what it promised must not start.
+//! Tests corrupt, truncated and missing files. A node that may have lost acknowledged entries or votes must not start.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt as _;
@@ -28,7 +28,7 @@ async fn append(store: &mut Store, indexes: std::ops::Range<u64>) {
     }
 }
 
-/// A store with a hundred entries and a vote; the floor knows of all of it.
+/// Creates a cleanly closed store with 100 entries and a vote, all covered by the durability floor.
 async fn filled_store() -> TempDir {
     let dir = temp_dir();
     let mut store = open(dir.path());
@@ -38,7 +38,7 @@ async fn filled_store() -> TempDir {
     dir
 }
 
-/// The floor of entries is written when the store is closed, and not before.
+/// Options under which the floor covers new entries only once the store is closed.
 fn lazy_floor() -> Options {
     Options {
         floor_lag_ms: 600_000,
@@ -46,7 +46,7 @@ fn lazy_floor() -> Options {
     }
 }
 
-/// The WAL files of the log, oldest first.
+/// Returns the log's WAL files, oldest first.
 fn wal_files(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir.join("log")).expect("the log's folder");
     let mut files: Vec<PathBuf> = entries
@@ -96,7 +96,8 @@ async fn unacknowledged_torn_wal_tail_is_dropped() {
     let before = fs::metadata(&wal).expect("the WAL").len();
     let mut store = confman_store::open(dir.path(), &lazy_floor()).expect("the folder opens");
     append(&mut store, 100..101).await;
-    // The floor of the last entry is written with a delay, or when the store is closed; copying before is a crash.
+    // The floor does not cover the last entry until a delay has passed or the store is closed. Copying now simulates a
+    // crash.
     let copy = temp_dir();
     copy_dir(dir.path(), copy.path());
     drop(store);
@@ -177,7 +178,7 @@ async fn floor_is_raised_without_clean_shutdown() {
     let mut store = open(dir.path());
     append(&mut store, 0..10).await;
     let copy = temp_dir();
-    // Wait for the flusher to raise the floor: then a copy with a cut WAL is refused.
+    // Wait for the flusher to raise the floor, after which a copy with a truncated WAL is rejected.
     for _ in 0..1000 {
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         fs::remove_dir_all(copy.path()).expect("removed");
@@ -187,7 +188,7 @@ async fn floor_is_raised_without_clean_shutdown() {
         let length = fs::metadata(&wal).expect("the WAL").len();
         let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
         file.set_len(length - 20).expect("cut");
-        // A copy of files that are being written may be refused for other reasons.
+        // A copy of files that are being written may be rejected for other reasons.
         if let Err(OpenError::Log(OpenLogError::BehindFloor { .. })) = try_open(copy.path()) {
             return;
         }
@@ -228,7 +229,7 @@ async fn damaged_or_missing_identity_is_rejected() {
         matches!(error, OpenError::Identity(IdentityError::Missing { .. })),
         "{error:?}"
     );
-    // So that restoring the file, as the message says, brings back all that this node has acknowledged.
+    // The floor must be untouched, so that restoring the identity file as the message advises loses nothing.
     assert_eq!(fs::read(dir.path().join("floor")).expect("the floor"), floor);
     fs::write(&identity, &bytes).expect("restored");
     assert_eq!(last_index(&mut open(dir.path())).await, Some(99));

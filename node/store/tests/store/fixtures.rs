@@ -1,4 +1,4 @@
-//! Stores and log entries with valid defaults.
+//! Shared helpers that open stores and build log entries.
 
 use std::fs;
 use std::path::Path;
@@ -8,17 +8,16 @@ use confman_store::{OpenError, Options, Store, TypeConfig};
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 
-/// Opens the store in `folder` with the defaults.
+/// Opens the store in `dir` with default options.
 pub(crate) fn open(dir: &Path) -> Store {
     try_open(dir).expect("the folder opens")
 }
 
-/// The same, or why it was refused.
 pub(crate) fn try_open(dir: &Path) -> Result<Store, OpenError> {
     confman_store::open(dir, &Options::default())
 }
 
-/// Id of entry `index` written by the leader of `term`, node 1.
+/// Returns the ID of entry `index` in `term`, led by node 1.
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId {
         leader_id: CommittedLeaderId { term, node_id: 1 },
@@ -26,7 +25,6 @@ pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     }
 }
 
-/// One entry.
 pub(crate) fn entry(term: u64, index: u64, payload: Payload) -> Entry {
     Entry {
         log_id: log_id(term, index),
@@ -42,12 +40,12 @@ pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {
     done.await.expect("an answer").expect("durable");
 }
 
-/// Everything an error says, causes included.
+/// Formats an error with all its causes.
 pub(crate) fn error_chain(error: &OpenError) -> String {
     confman_core::causes::with_causes(error)
 }
 
-/// Copies what is in the folder `from` into the folder `to`.
+/// Recursively copies the contents of `from` into `to`.
 pub(crate) fn copy_dir(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("a folder") {
         let path = entry.expect("an entry").path();

@@ -1,5 +1,7 @@
-//! Volumes with one flipped bit, or one file cut short, anywhere: each is opened as a node does. It gives what was written, or
-//! it is refused with what to do; it never gives anything else, and never forgets a vote or an entry. `make damage` tries more.
+//! Flips one bit or truncates one file at random, then opens the volume as a node does.
+//!
+//! The volume must either return exactly what was written or be rejected with advice on what to do. It must never
+//! return other data or lose a vote or an entry. `make damage` runs more cases.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -29,27 +31,26 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, try_open};
 
-/// Damages of the short form.
+/// Default number of corruptions to try.
 const DEFAULT_CASES: u64 = 200;
-/// Last entry of the volume.
 const LAST_INDEX: u64 = 400;
-/// Where in it the snapshot is; the log before it is gone.
+/// Index of the volume's snapshot. Most of the log before it is purged.
 const SNAPSHOT_INDEX: u64 = 200;
 
-/// What a node has and says.
+/// What a node recovered from a volume.
 #[derive(Debug)]
 struct RecoveredVolume {
     vote: Option<Vote>,
     last: Option<LogId>,
-    /// None if it cannot be read: a node stops then.
+    /// `None` if the log cannot be read, which stops a node.
     entries: Option<BTreeMap<u64, Entry>>,
-    /// None if a part of it cannot be read.
+    /// `None` if part of the state cannot be applied or read.
     contents: Option<StateContents>,
-    /// Whether a node would go on after all that.
+    /// True if no storage fault was raised.
     keeps_running: bool,
 }
 
-/// Everything that readers are told.
+/// Everything that readers can get from the state.
 #[derive(Debug, PartialEq)]
 struct StateContents {
     cluster: Option<Arc<ClusterRecord>>,
@@ -61,7 +62,7 @@ struct StateContents {
 
 fn command(index: u64) -> Command {
     if index > 1 {
-        // Some are so large that they are kept in files of their own.
+        // Some values are large enough to be stored in blob files.
         let value = format!(
             "{index}-{}",
             "v".repeat(usize::try_from(index * 97 % 6000).expect("small"))
@@ -108,8 +109,7 @@ async fn apply_up_to(store: &mut Store, last: u64) -> std::io::Result<()> {
     store.state_machine.apply(entries).await
 }
 
-/// A volume with everything that a node has after a while: several tables and a WAL of the log, large values, a snapshot, and
-/// entries that are not applied.
+/// Creates a realistic volume: a log with several SST files and a WAL, large values, a snapshot, and unapplied entries.
 async fn fill(dir: &Path) {
     let small = Options {
         log_write_buffer_bytes: 64 << 10,
@@ -137,7 +137,7 @@ async fn fill(dir: &Path) {
     store.log.close().await.expect("a clean end");
 }
 
-/// Opens the volume as a node does; or why it is refused.
+/// Opens the volume as a node does, and returns what it recovered or the error message.
 async fn start(dir: &Path) -> Result<RecoveredVolume, String> {
     let mut store = try_open(dir).map_err(|error| error_chain(&error))?;
     let initial = StorageHelper::new(&mut store.log, &mut store.state_machine)
@@ -193,7 +193,7 @@ fn read_contents(view: &SnapshotView<'_>) -> Result<StateContents, ReadError> {
     })
 }
 
-/// The files of a volume with their lengths, without empty ones.
+/// Lists the non-empty files under `dir` recursively, with their lengths.
 fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).expect("a folder") {
@@ -209,7 +209,7 @@ fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     found
 }
 
-/// Damages one file in `folder`, and says how.
+/// Corrupts one random file under `dir`, and returns a description of the change.
 fn damage(dir: &Path, random: &mut SmallRng) -> String {
     let files = files(dir);
     let (path, length) = &files[random.random_range(0..files.len())];
@@ -229,7 +229,7 @@ fn damage(dir: &Path, random: &mut SmallRng) -> String {
     how
 }
 
-/// What is wrong with how a damaged volume behaves.
+/// Compares a corrupted volume with the `intact` one, and describes any unacceptable behaviour.
 fn find_problem(found: &Result<RecoveredVolume, String>, intact: &RecoveredVolume) -> Option<String> {
     let found = match found {
         Ok(found) => found,
@@ -258,7 +258,6 @@ fn find_problem(found: &Result<RecoveredVolume, String>, intact: &RecoveredVolum
     is_other.then(|| "it answers something else".to_owned())
 }
 
-/// The number in the environment variable `name`.
 fn env_number(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().expect("a number"))
@@ -267,7 +266,7 @@ fn env_number(name: &str) -> Option<u64> {
 #[tokio::test]
 async fn corrupt_volume_reads_correctly_or_is_rejected() {
     let cases = env_number("FLIPS").unwrap_or(DEFAULT_CASES);
-    // The same damages each time, unless `make damage` looks for others.
+    // The same corruptions on every run, unless `make damage` sets another seed.
     let seed = env_number("SEED").unwrap_or(1);
     eprintln!("SEED={seed}");
     let (pristine, copy) = (

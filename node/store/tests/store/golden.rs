@@ -1,7 +1,7 @@
-//! The bytes of every record and of every key are pinned: an old disk and an old peer must stay readable.
+//! Pins the bytes of every record and key, so that old disks and old peers stay readable.
 //!
-//! `CONFMAN_UPDATE_GOLDEN=1 cargo test -p confman-store golden` writes the files of *new* records. A changed file is a
-//! broken format: give the record a new kind, tag or cluster version instead.
+//! `CONFMAN_UPDATE_GOLDEN=1 cargo test -p confman-store golden` writes the files of *new* records. A changed file means
+//! a broken format: give the record a new kind, tag or cluster version instead.
 
 mod keys;
 
@@ -42,7 +42,7 @@ use openraft::raft::StreamAppendError;
 
 use crate::fixtures::{entry, log_id};
 
-/// Stem of the golden files of a kind.
+/// Returns the file name stem of the golden files for `kind`.
 fn stem(kind: Kind) -> &'static str {
     match kind {
         Kind::Proposal => "proposal",
@@ -83,7 +83,7 @@ fn stem(kind: Kind) -> &'static str {
     }
 }
 
-/// Compares samples with their files, and remembers which files there are.
+/// Compares samples with their golden files, and tracks which files were checked.
 #[derive(Default)]
 struct Golden {
     seen: BTreeSet<String>,
@@ -100,7 +100,7 @@ impl Golden {
         assert_eq!(&decoded, sample, "{variant}");
     }
 
-    /// The stored bytes, which are those of `sample`.
+    /// Asserts that `sample` encodes to its golden file, and returns the file's bytes.
     fn check_bytes<R: Record>(&mut self, variant: &str, sample: &R) -> Vec<u8> {
         let name = match variant {
             "" => format!("{}.hex", stem(R::KIND)),
@@ -109,7 +109,7 @@ impl Golden {
         self.check_file(&name, &encode(sample))
     }
 
-    /// The bytes in the file `name`, which are `bytes`.
+    /// Asserts that the golden file `name` contains `bytes`, and returns them.
     fn check_file(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
         let file = golden_dir().join(name);
         if !file.exists() && std::env::var_os("CONFMAN_UPDATE_GOLDEN").is_some() {
@@ -233,7 +233,7 @@ fn encrypted_value() -> Result<ConfigValue, ValueError> {
     ConfigValue::from_text("five")?.with_envelope(vec![1, 2, 3], "2026", Digest::of(b"five"))
 }
 
-/// An event that says by which policy its request was decided.
+/// An audit event that records the approval policy of its request.
 fn event_with_policy() -> AuditEvent {
     let mut event = audit_event("/teams/payments", 21, 1);
     if let Some(workflow) = &mut event.workflow {

@@ -1,7 +1,7 @@
-//! `kill -9` while the log, the state and snapshots are written: nothing that was acknowledged is gone afterwards.
+//! Sends `kill -9` while the log, state and snapshots are being written, and checks that no acknowledged write is lost.
 //!
-//! A kill loses nothing that reached the kernel, so this says nothing about fsync: that is counted (see the tests of the
-//! log) and cut off by real power cuts elsewhere.
+//! A kill loses nothing that reached the kernel, so this does not test fsync. The log's unit tests count syncs, and
+//! power cuts are tested elsewhere.
 
 use std::collections::VecDeque;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -23,7 +23,7 @@ const DIR_VARIABLE: &str = "CONFMAN_STORE_CHILD";
 const TERM_VARIABLE: &str = "CONFMAN_STORE_TERM";
 const ROUNDS: u64 = 25;
 
-/// Entry `index` as every leader writes it, so that its content can be checked.
+/// Builds entry `index` with deterministic content, so that it can be verified later.
 fn entry_at(term: u64, index: u64) -> Entry {
     let value = "v".repeat(usize::try_from(index * 37 % 3000).expect("small"));
     let proposal = proposal(put("/a", &format!("K{index}"), &value));
@@ -40,7 +40,7 @@ async fn apply_up_to(store: &mut Store, index: u64) {
     store.log.save_committed(last).await.expect("queued");
 }
 
-/// Writes until it is killed, up to eight appends at a time, and says what was acknowledged.
+/// The child process: writes until it is killed, with up to eight appends in flight, and prints each acknowledgement.
 #[tokio::test]
 async fn child_writes_until_killed() {
     let Some(dir) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else {
@@ -97,7 +97,7 @@ fn spawn(dir: &Path, term: u64) -> Child {
         .expect("the test starts itself")
 }
 
-/// What a child said before it was killed, after about `acks` acknowledgements.
+/// Runs a child and kills it after about `acks` acknowledgements. Returns the last acknowledged index and their count.
 fn run_and_kill(dir: &Path, term: u64, acks: u64) -> (Option<u64>, u64) {
     let mut child = spawn(dir, term);
     let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
@@ -120,7 +120,7 @@ fn run_and_kill(dir: &Path, term: u64, acks: u64) -> (Option<u64>, u64) {
     (last, count)
 }
 
-/// What openraft does at start, the replay of the state included.
+/// Runs openraft's startup recovery, which includes replaying the log into the state.
 async fn recover(store: &mut Store) {
     StorageHelper::new(&mut store.log, &mut store.state_machine)
         .with_id(1)

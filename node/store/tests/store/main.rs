@@ -1,4 +1,4 @@
-//! The store on a real disk: openraft's own suite, golden bytes, crashes, damage, snapshots, reads.
+//! Integration tests on a real disk: openraft's storage suite, golden bytes, crashes, corruption and newer formats.
 
 mod damage;
 mod fixtures;

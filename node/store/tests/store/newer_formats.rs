@@ -1,4 +1,4 @@
-//! What a newer version of the program wrote: a node stops at it, skips nothing and says what to do.
+//! Tests data written by a newer binary: the node must stop, skip nothing, and say what to do.
 
 use std::path::Path;
 
@@ -81,7 +81,7 @@ fn upgraded_cluster_record_is_rejected() {
     assert!(error.to_string().contains("members cannot be downgraded"), "{error}");
 }
 
-/// Replaces a row in a database of a volume that no node uses; the row before.
+/// Replaces a row in a closed database, and returns its previous value.
 fn replace_row(database: &Path, family: &str, key: &[u8], with: impl FnOnce(&[u8]) -> Vec<u8>) -> Vec<u8> {
     let options = rocksdb::Options::default();
     let families = DB::list_cf(&options, database).expect("it has families");
@@ -93,7 +93,7 @@ fn replace_row(database: &Path, family: &str, key: &[u8], with: impl FnOnce(&[u8
     before
 }
 
-/// The same record or number in the format that comes next: every format begins with its number.
+/// Increments the format number, which is the first byte of both a record and a format marker.
 fn in_next_format(bytes: &[u8]) -> Vec<u8> {
     let mut next = bytes.to_vec();
     next[0] += 1;
@@ -106,7 +106,7 @@ fn expect_open_error(dir: &Path) -> String {
     message
 }
 
-/// A volume with an entry, the state it led to, and a snapshot of that.
+/// Creates a volume with one applied entry and a snapshot.
 async fn volume() -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a folder");
     let mut store = open(dir.path());

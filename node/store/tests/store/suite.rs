@@ -1,4 +1,4 @@
-//! openraft's storage suite on RocksDB, and once more with the store closed and opened again before every read.
+//! Runs openraft's storage test suite on the store, and again with the store reopened before every read.
 
 use std::fmt::Debug;
 use std::io;
@@ -50,7 +50,7 @@ async fn openraft_storage_suite_passes_with_reopening() {
         .expect("the storage contract holds on disk alone");
 }
 
-/// A store that reads nothing from memory: only what is on disk counts.
+/// A store that is reopened before every read, so that only data on disk counts.
 #[derive(Clone)]
 struct ReopeningStore {
     dir: Arc<Path>,
@@ -61,7 +61,8 @@ struct ReopeningStoreBuilder;
 
 impl StoreBuilder<TypeConfig, ReopeningStore, ReopeningStore, [TempDir; 2]> for ReopeningStoreBuilder {
     async fn build(&self) -> Result<([TempDir; 2], ReopeningStore, ReopeningStore), BuildError> {
-        // The suite purges logs whose state was never applied, which a real node refuses to open: two folders.
+        // The suite purges entries that were never applied, which a real node refuses to open. Use separate directories
+        // for the log and the state.
         let new = || tempfile::tempdir().map_err(|error| build_error(&error));
         let dirs = [new()?, new()?];
         let [log, state] = dirs.each_ref().map(|dir| ReopeningStore {
@@ -73,15 +74,15 @@ impl StoreBuilder<TypeConfig, ReopeningStore, ReopeningStore, [TempDir; 2]> for 
 }
 
 impl ReopeningStore {
-    /// The store as it is, for a write.
+    /// Locks the store for a write, without reopening it.
     async fn lock(&self) -> MutexGuard<'_, Option<Store>> {
         self.store.lock().await
     }
 
-    /// The store opened anew, for a read.
+    /// Reopens the store for a read.
     async fn reopen(&self) -> MutexGuard<'_, Option<Store>> {
         let mut store = self.store.lock().await;
-        // Dropping the old one frees the folder.
+        // Drop the old store first, to release the directory lock.
         *store = None;
         *store = Some(open(&self.dir));
         store

@@ -1,4 +1,4 @@
-//! Creating a namespace does not let one admin grant what needs two.
+//! Tests that one admin cannot bypass two-admin approval by creating a namespace.
 
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ async fn with_secret() -> Tree {
     tree
 }
 
-/// A reviewed application with a key and a viewer, so that a child of it is a Spring profile.
+/// Creates a Spring application with review, one key and a viewer. Its child namespaces are Spring profiles.
 async fn application() -> Tree {
     let roles = json!({"viewer": users(&["app"]), "editor": users(&["eve"]), "publisher": users(&["pat"])});
     let tree = Tree::parent(merged(reviewed(1), json!({"roles": roles}))).await;

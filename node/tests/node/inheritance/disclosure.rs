@@ -1,4 +1,4 @@
-//! What rules on inherited values show never goes beyond what the reader may read.
+//! Tests that the inheritance rules never disclose anything that the caller may not read.
 
 use serde_json::json;
 

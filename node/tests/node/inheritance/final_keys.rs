@@ -1,4 +1,5 @@
-//! A value that takes effect as `final` over a descendant's own is a governance change, by any route and in any spelling.
+//! Tests that overriding a descendant's value with a `final` key is a governance change, whatever the route or
+//! spelling.
 
 use confman_api::problem::ProblemType;
 use serde_json::json;
@@ -7,7 +8,7 @@ use super::tree::{
     Tree, assert_rejected, assert_violates, changes, field_values, frozen, reviewed, schema, summaries, unfrozen,
 };
 
-/// The parent's `db` is marked final and deleted, and the child has published its own.
+/// Marks the parent's `db` final and deletes it, leaving the flag dormant, then publishes the child's own `db`.
 async fn with_dormant_final(tree: Tree) -> Tree {
     tree.publish(&tree.parent, json!({"db": "first"})).await;
     tree.set_final("db", true).await.assert_status(200);

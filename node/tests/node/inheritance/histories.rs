@@ -1,5 +1,6 @@
-//! Random histories through the leader's validation and the real store, checked after every step by an independent oracle: each
-//! change of an effective value was approved under that namespace's rule, and no step adds a schema violation to any view.
+//! Randomised histories, run through the leader's validation and the real store. After each step, an independent oracle
+//! checks that every change to an effective value was approved under that namespace's rules, and that no view gained a
+//! schema violation.
 //!
 //! `CONFMAN_INHERITANCE_SEEDS=5000` runs that many seeds; `CONFMAN_INHERITANCE_SEEDS=17..18` runs a range.
 
@@ -17,7 +18,7 @@ use self::oracle::Counts;
 
 const DEFAULT_SEEDS: u64 = 28;
 
-/// Cases that the histories must reach, or the test would prove little.
+/// Coverage check: each of these cases must occur at least `MIN_OCCURRENCES` times across the seeds.
 const REQUIRED_CASES: &[&str] = &[
     "request changes a protected reviewed view",
     "change set changes a protected reviewed view",

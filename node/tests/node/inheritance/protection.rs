@@ -1,4 +1,5 @@
-//! `workflow.protectInherited`: a change above needs the approvals of the namespaces that it affects, and waits for their freezes.
+//! Tests `workflow.protectInherited`: a change in an ancestor needs the approvals of the descendants that it affects,
+//! and waits for their freezes.
 
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
@@ -107,7 +108,7 @@ async fn approved_and_scheduled_requests_wait_for_child_freeze() {
     let at_once = tree.submit_and_approve(&tree.parent, changes(json!({"a": 1}))).await;
     assert_eq!(at_once["state"], "Approved");
     let later = tree.submit_and_approve(&tree.parent, scheduled(json!({"b": 1}))).await;
-    // It is due after the other one, and does not affect the child.
+    // This request is due after the previous one and does not affect the child.
     let control = tree
         .submit_and_approve(&tree.parent, scheduled(json!({"overridden": 1})))
         .await;

@@ -1,4 +1,4 @@
-//! A revert or a restore never publishes on top of changes that it did not see.
+//! Tests that a revert or restore is never published over changes made after it was computed.
 
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Reviewers see and approve the effective value that results.
+//! Tests that reviewers see and approve the effective value that a request will produce.
 
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};

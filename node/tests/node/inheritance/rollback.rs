@@ -1,4 +1,4 @@
-//! An instant rollback brings back only what a protected namespace has had approved.
+//! Tests that an instant rollback restores only values that were approved under a protected namespace's rules.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Schemas validate the effective view of a namespace and of every descendant that a change affects.
+//! Tests that a change is validated against the effective view of its namespace and of every affected descendant.
 
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
@@ -214,7 +214,7 @@ async fn schema_bound_during_review_applies_at_publish() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn schedule_violating_child_schema_is_superseded_without_details() {
-    // The freeze holds the request until the schema is bound, however slow the machine.
+    // The freeze delays publishing until the schema is bound, however slow the machine is.
     let tree = Tree::new(frozen(), json!({})).await;
     let request = tree
         .submit_and_approve(&tree.parent, scheduled(json!({"pool": 999})))

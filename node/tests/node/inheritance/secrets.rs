@@ -1,4 +1,5 @@
-//! A key is a secret if any inheriting schema says so, and plain values that are already stored are reported.
+//! Tests that a key is secret if any inheriting namespace's schema says so, and that existing plaintext values are
+//! reported.
 
 use std::path::Path;
 

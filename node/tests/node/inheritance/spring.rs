@@ -1,4 +1,5 @@
-//! Spring merges what Confman overrides, and ignores spelling: a namespace's rules also protect what its Spring clients get.
+//! Tests that a namespace's rules also protect what its Spring clients receive. Unlike Confman, Spring merges
+//! overridden values and ignores differences in key spelling.
 
 use confman_api::problem::ProblemType;
 use serde_json::json;

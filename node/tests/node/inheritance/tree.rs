@@ -1,7 +1,7 @@
-//! A parent and its child for one test, on a node that is shared by the tests running at the same time.
+//! Fixture that gives each test its own parent and child namespace on a node shared by concurrent tests.
 //!
-//! `/` needs no approval. Ada and Bob are its admins. In the parent, Amy and Abe are admins, Pat, Pam and Pia publishers, and Eve
-//! is an editor.
+//! `/` requires no approval, and Ada and Bob are its admins. In the parent, Amy and Abe are admins, Pat, Pam and Pia
+//! are publishers, and Eve is an editor.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
@@ -60,7 +60,7 @@ impl Tree {
         tree
     }
 
-    /// An unreviewed parent that has turned `protectInherited` off.
+    /// Creates the child under an unreviewed parent that has `protectInherited` turned off.
     pub(super) async fn unprotected(child: Value) -> Self {
         let tree = Self::parent(json!({})).await;
         let workflow = json!({"requireApproval": false, "protectInherited": false});
@@ -86,18 +86,18 @@ impl Tree {
         self.user("ada").get(&format!("/namespaces{path}")).await.json()
     }
 
-    /// Ada submits new values for some governance fields.
+    /// Submits new values for some governance fields, as Ada.
     pub(super) async fn update(&self, path: &str, fields: Value) -> HttpResponse {
         let current = self.namespace(path).await["settings"]["governance"].take();
         self.create(path, merged(current, fields)).await
     }
 
-    /// Changes governance fields, with the admins' approvals where they are needed.
+    /// Changes governance fields, collecting admin approvals if needed.
     pub(super) async fn govern(&self, path: &str, fields: Value) {
         self.approve_if_pending(self.update(path, fields).await).await;
     }
 
-    /// Ada sets or clears `final` on a key of the parent.
+    /// Sets or clears `final` on a key of the parent, as Ada.
     pub(super) async fn set_final(&self, key: &str, is_final: bool) -> HttpResponse {
         let path = format!("/config{}/{key}:meta", self.parent);
         self.user("ada").patch(&path, json!({"final": is_final})).await
@@ -111,7 +111,7 @@ impl Tree {
         }
     }
 
-    /// The request that a 202 names.
+    /// Fetches the publish request named in a 202 response.
     pub(super) async fn pending_request(&self, response: &HttpResponse) -> Value {
         response.assert_status(202);
         let body = response.json();
@@ -125,7 +125,7 @@ impl Tree {
         response.json()
     }
 
-    /// Pat writes directly.
+    /// Writes a value directly, as Pat.
     pub(super) async fn write(&self, namespace: &str, key: &str, value: Value) -> HttpResponse {
         self.user("pat").put(&format!("/config{namespace}/{key}"), value).await
     }
@@ -139,7 +139,7 @@ impl Tree {
         self.user("pat").post(&path, json!({"toVersion": version})).await
     }
 
-    /// Eve submits `body`.
+    /// Submits `body` as Eve.
     pub(super) async fn submit(&self, namespace: &str, body: Value) -> HttpResponse {
         let body = merged(json!({"namespace": namespace}), body);
         self.user("eve").post("/publish-requests", body).await
@@ -164,7 +164,7 @@ impl Tree {
             .await
     }
 
-    /// Approves by one person after the other while the request is pending.
+    /// Approves as each of `names` in turn, until the request is no longer pending.
     pub(super) async fn approve_by(&self, request: &Value, names: &[&str]) -> Value {
         for name in names {
             let response = self.decide(name, request, "approve").await;
@@ -176,7 +176,7 @@ impl Tree {
         self.read(request).await
     }
 
-    /// Submits `body` and has publishers approve it.
+    /// Submits `body` and approves it as the publishers.
     pub(super) async fn submit_and_approve(&self, namespace: &str, body: Value) -> Value {
         let request = self.open(namespace, body).await;
         self.approve_by(&request, &["pat", "pam", "pia"]).await
@@ -196,12 +196,12 @@ impl Tree {
         self.publish_body(namespace, undoable(values)).await
     }
 
-    /// Eve, the requester, undoes alone.
+    /// Undoes the request as Eve, its requester, without further approval.
     pub(super) async fn undo(&self, request: &Value) -> HttpResponse {
         self.decide("eve", request, "undo").await
     }
 
-    /// Waits until the request is neither pending nor held.
+    /// Waits until the request is neither pending review nor approved and waiting to be published.
     pub(super) async fn wait_finished(&self, request: &Value) -> Value {
         eventually("the request is finished", async || {
             let found = self.read(request).await;
@@ -211,7 +211,7 @@ impl Tree {
         .await
     }
 
-    /// The value of `key` in the effective view; null if there is none.
+    /// Returns the effective value of `key`, or JSON null if there is none.
     pub(super) async fn effective(&self, namespace: &str, key: &str) -> Value {
         let response = self.user("ada").get(&format!("/effective{namespace}/{key}")).await;
         if response.status == 404 {
@@ -221,7 +221,7 @@ impl Tree {
         response.json()["value"].take()
     }
 
-    /// What Spring serves to `name` for the parent as the application and the child as its profile.
+    /// Fetches the Spring environment as user `name`, with the parent as the application and the child as its profile.
     pub(super) async fn spring(&self, name: &str) -> HttpResponse {
         let url = format!("http://{}/spring/-{}", self.cluster().http_address(0), self.child);
         let token = self.node.0.token(json!({"sub": name}));
@@ -246,7 +246,7 @@ pub(super) fn merged(mut base: Value, fields: Value) -> Value {
     base
 }
 
-/// A request body for `values`, where null is a deletion.
+/// Builds a change set request body from `values`, where null means deletion.
 #[expect(clippy::needless_pass_by_value, reason = "callers pass literals")]
 pub(super) fn changes(values: Value) -> Value {
     let changes = values.as_object().expect("an object").iter().map(|(key, value)| {
@@ -288,7 +288,7 @@ pub(super) fn encrypted(key: &str) -> Value {
     schema(json!({"properties": {key: {"x-confman-encrypted": true}}}))
 }
 
-/// One member of each item of a list that may be absent.
+/// Returns the string field `member` of each item in `list`, which may be absent.
 pub(super) fn field_values<'a>(list: &'a Value, member: &str) -> Vec<&'a str> {
     let items = list.as_array().into_iter().flatten();
     items.map(|item| item[member].as_str().unwrap_or("")).collect()

@@ -1,4 +1,4 @@
-//! An undo restores only what its reviewers approved.
+//! Tests that an undo restores only what the request's reviewers approved.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Azurite, Microsoft's emulator of Blob Storage, and a token endpoint in the place of Entra ID.
+//! Runs Azurite, Microsoft's Blob Storage emulator, with a mock Entra ID token endpoint.
 
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
@@ -25,7 +25,7 @@ pub(super) const KEY: &str = "bm90LW11Y2gtb2YtYS1zZWNyZXQ=";
 /// Content of the projected service account token.
 const FEDERATED_TOKEN: &str = "projected-token";
 
-/// Stops when dropped.
+/// A running Azurite server, stopped on drop.
 pub(super) struct Azurite {
     address: SocketAddr,
     entra_url: String,
@@ -35,7 +35,7 @@ pub(super) struct Azurite {
 }
 
 impl Azurite {
-    /// With an empty container `backups`. It serves HTTPS, without which it refuses bearer tokens.
+    /// Starts Azurite with an empty `backups` container. Uses HTTPS, which Azurite requires for bearer tokens.
     pub(super) async fn start() -> Self {
         let installed = Command::new(TOOL_SCRIPT).args(["azurite", "--version"]).output();
         let installed = installed.expect("the script runs");
@@ -81,18 +81,19 @@ impl Azurite {
         self.dir.path().join(name).display().to_string()
     }
 
-    /// Everything but credentials, for backups at `url`.
+    /// Returns the environment for backups to `url`, without credentials.
     pub(super) fn environment(&self, url: &str) -> Environment {
         vec![
             ("CONFMAN_BACKUP_URL", url.to_owned()),
             ("AZURE_STORAGE_ENDPOINT", format!("https://{}/{ACCOUNT}", self.address)),
             ("SSL_CERT_FILE", self.file("ca.crt")),
-            // Replaces the metadata service, which the client asks if it recognises no credentials.
+            // Overrides the metadata service, which the client would query if it found no credentials.
             ("AZURE_MSI_ENDPOINT", self.entra_url.clone()),
         ]
     }
 
-    /// The variables that the workload identity webhook of AKS injects, and plain HTTP for the token endpoint.
+    /// Returns the variables that the AKS workload identity webhook injects, and allows plain HTTP for the token
+    /// endpoint.
     pub(super) fn workload_identity(&self) -> Environment {
         vec![
             ("AZURE_AUTHORITY_HOST", format!("{}/", self.entra_url)),
@@ -112,7 +113,7 @@ async fn exchange_token(form: String) -> Result<Json<Value>, StatusCode> {
     Err(StatusCode::UNAUTHORIZED)
 }
 
-/// Azurite checks issuer, audience and lifetime, but not the signature.
+/// Builds an unsigned token. Azurite checks the issuer, audience and lifetime, but not the signature.
 fn access_token() -> String {
     let now = jiff::Timestamp::now().as_second();
     let claims = json!({"iss": "https://sts.windows.net/tenant/", "aud": "https://storage.azure.com",

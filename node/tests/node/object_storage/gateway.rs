@@ -1,7 +1,7 @@
-//! A gateway to the real S3 server that behaves like the XML API of Google Cloud Storage: the same operations, with a bearer token
-//! or an S3 signature, and no bulk delete. It records credentials instead of verifying them.
+//! A proxy in front of the test S3 server that imitates the Google Cloud Storage XML API: it accepts a bearer token or
+//! an S3 signature and has no bulk delete. It records credentials instead of verifying them.
 //!
-//! fake-gcs-server is no alternative: it refuses uploads through the XML API, which `object_store` uses.
+//! fake-gcs-server cannot be used, because it rejects the XML API uploads that `object_store` makes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use super::Environment;
 use crate::http::streaming_client;
 use crate::s3::{ACCESS_KEY_ID, S3Server, SECRET_ACCESS_KEY};
 
-/// Stops when dropped.
+/// A running gateway, stopped on drop.
 pub(super) struct Gateway {
     pub(super) url: String,
     state: Arc<GatewayState>,
@@ -34,7 +34,7 @@ struct GatewayState {
     authorizations: Mutex<BTreeSet<String>>,
 }
 
-/// Serves `router` on loopback; its URL and its task.
+/// Serves `router` on a loopback port. Returns its URL and the server task.
 pub(super) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
@@ -43,7 +43,7 @@ pub(super) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
 }
 
 impl Gateway {
-    /// With an empty bucket `backups`.
+    /// Starts a gateway with an empty `backups` bucket.
     pub(super) async fn start() -> Self {
         let state = Arc::new(GatewayState {
             server: S3Server::start().await,
@@ -60,24 +60,24 @@ impl Gateway {
         }
     }
 
-    /// Sends an S3 client through this gateway.
+    /// Returns the environment that routes an S3 client through this gateway.
     pub(super) fn s3_environment(&self) -> Environment {
         let mut environment = self.state.server.environment("s3://backups/confman");
         environment.push(("AWS_ENDPOINT", self.url.clone()));
         environment
     }
 
-    /// From now on, answers 403 to this method on paths that contain this text.
+    /// Returns 403 from now on for the given method on paths that contain the given text. `None` clears the rule.
     pub(super) fn deny(&self, denied: Option<(Method, &str)>) {
         *self.state.denied.lock() = denied.map(|(method, text)| (method, text.to_owned()));
     }
 
-    /// Every `Authorization` header so far; empty text for a request without one.
+    /// Returns every `Authorization` header seen so far, with an empty string for a missing one.
     pub(super) fn authorizations(&self) -> BTreeSet<String> {
         self.state.authorizations.lock().clone()
     }
 
-    /// Calls the server directly, without a body.
+    /// Sends a request without a body directly to the S3 server.
     pub(super) async fn request_upstream(&self, method: Method, path: &str) -> StatusCode {
         self.state.forward(method, path, Bytes::new()).await.status()
     }

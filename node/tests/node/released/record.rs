@@ -1,4 +1,5 @@
-//! Has the released node write every kind of record, and packs what it stored and answered.
+//! Creates a release's recording: makes the released binary write every kind of record, then archives its data and
+//! responses.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -30,7 +31,7 @@ pub(super) async fn create(cluster: &Cluster, path: &str, settings: Value) {
     send(cluster, Method::POST, "/namespaces", Some(body)).await;
 }
 
-/// Values of every type, with history, metadata, a draft, a deletion, an override and a failing webhook.
+/// Writes values of every type, with history, metadata, a draft, a deletion, an override and a failing webhook.
 async fn write_values(cluster: &Cluster) {
     let webhook = json!({"name": "hook", "url": format!("https://{}/in", cluster.ip(0)), "secret": "absent"});
     let governance = json!({"owner": "payments", "roles": {"viewer": ["key:issued"]},
@@ -79,7 +80,7 @@ async fn write_values(cluster: &Cluster) {
     .await;
 }
 
-/// Requests that came from Kubernetes objects: published, superseded, rejected and pending.
+/// Creates requests from Kubernetes objects in the states published, superseded, rejected and pending.
 async fn write_stamped_requests(cluster: &Cluster) {
     let node_client = cluster.operator_client(0);
     let roles = [(Role::Editor, "user:ada"), (Role::Publisher, "user:bob")];
@@ -103,8 +104,8 @@ async fn write_stamped_requests(cluster: &Cluster) {
     submit("pending", "weight").await;
 }
 
-/// Requests over HTTP under a stored schema: encrypted, sensitive, withdrawn, approved, and one about governance.
-/// Returns the id of the pending one for the encrypted value.
+/// Creates requests over HTTP under a stored schema: encrypted, sensitive, withdrawn, approved and a governance change.
+/// Returns the ID of the pending request for the encrypted value.
 async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     let schema =
         json!({"properties": {"password": {"x-confman-encrypted": true}, "pin": {"x-confman-sensitive": true}}});
@@ -146,7 +147,7 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     open["id"].as_str().expect("an id").to_owned()
 }
 
-/// Returns the text of a key that works; another is revoked.
+/// Issues two API keys, revokes one, and returns the secret of the other.
 async fn issue_keys(cluster: &Cluster) -> String {
     let issue = async |name: &str| {
         let body = json!({"name": name, "environment": "test"});
@@ -247,7 +248,7 @@ async fn record_the_released_data() {
     let export = HttpRequest::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
     write("audit.jsonl", &export.send().await.expect("an export").text);
 
-    // The state has not been flushed yet, so whoever opens this copy replays the whole log.
+    // The state has not been flushed yet, so opening this copy replays the whole log.
     cluster.kill(0);
     copy(&cluster.data_dir(0), &out.join("killed"));
 
@@ -261,7 +262,7 @@ async fn record_the_released_data() {
     assert!(cluster.process(0).stop("-TERM").await.success());
     copy(&cluster.data_dir(0), &out.join("stopped"));
 
-    // RocksDB's own logs name this machine.
+    // Exclude RocksDB's info logs, which contain this machine's name.
     let options = ["--exclude=LOG", "--exclude=LOG.old.*", "--owner=0", "--group=0", "-czf"];
     run(Command::new("tar")
         .args(options)

@@ -1,4 +1,5 @@
-//! What releases of cluster version 2 and later record besides: change sets, undo, schedules, freezes and inherited values.
+//! Additional data recorded for releases at cluster version 2 or later: change sets, undo, schedules, freezes and
+//! inherited values.
 
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
@@ -11,11 +12,11 @@ use crate::http::{ApiClient, HttpResponse};
 use crate::recovery::value;
 use crate::wait::eventually;
 
-/// The recorded file with the requests that [`finish`] needs.
+/// Name of the recorded file that lists the requests for [`finish`].
 pub(super) const REQUESTS_FILE: &str = "requests.json";
 const FAR_FUTURE: &str = "2200-01-01T00:00:00Z";
 
-/// ada requests, and bob approves.
+/// Clients for Ada, who submits requests, and Bob, who approves them.
 struct Team {
     ada: ApiClient,
     bob: ApiClient,
@@ -44,7 +45,7 @@ impl Team {
         self.approve(&self.submit(body).await).await
     }
 
-    /// Approves the governance request that a 202 names.
+    /// Approves the governance request named in a 202 response.
     async fn approve_governance(&self, accepted: HttpResponse) {
         accepted.assert_status(202);
         let request = json!({"id": accepted.json()["requestId"]});
@@ -65,9 +66,10 @@ async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
     by.post(&format!("{}/{action}", request_path(request)), body).await
 }
 
-/// Returns the requests by their purpose.
+/// Creates the version 2 data and returns its requests, keyed by purpose.
 pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
-    // An undo window lasts a week at most. Log time never goes back, so one that opens in the future stays open for the tests.
+    // An undo window lasts at most a week. Log time never goes back, so a window opened in the future stays open in
+    // tests.
     let year = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year();
     assert!(year >= 2090, "record under faketime, as e2e/testdata/README.md shows");
     let team = Team::new(cluster, people);
@@ -105,7 +107,8 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
     Value::from_iter(requests.map(|(name, it)| (name, json!({"id": it["id"], "digest": it["digest"]}))))
 }
 
-/// An unreviewed parent above a reviewed child with a schema. The log has writes that cluster version 3 would refuse.
+/// Creates an unreviewed parent above a reviewed child with a schema, including writes that cluster version 3 would
+/// reject.
 async fn write_hierarchy(cluster: &Cluster, team: &Team) {
     let put =
         async |key: &str, value: Value| send(cluster, Method::PUT, &format!("/config/env/{key}"), Some(value)).await;
@@ -118,7 +121,7 @@ async fn write_hierarchy(cluster: &Cluster, team: &Team) {
     let changes = json!([{"key": "timeout", "value": 3}, {"key": "region", "value": "us"}]);
     team.submit_and_approve(json!({"namespace": "/env/prod", "changes": changes}))
         .await;
-    // Both break the child's schema: one is too large, the other is stored in plain text.
+    // Both violate the child's schema: one is too large, and the other is stored in plain text.
     put("replicas", json!(999)).await;
     put("token", json!("plain")).await;
 
@@ -132,7 +135,7 @@ async fn write_hierarchy(cluster: &Cluster, team: &Team) {
     assert!(effective.contains("\"ap\"") && effective.contains("999"), "{effective}");
 }
 
-/// Undoes, approves and unfreezes what the release left open; the schedule goes on waiting.
+/// Undoes, approves and unfreezes the requests that the release left open. The scheduled request stays waiting.
 pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     let requests: Value = serde_json::from_str(&recording.read(REQUESTS_FILE)).expect("JSON");
     let team = Team::new(cluster, &recording.people());
@@ -157,7 +160,7 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     assert_eq!(scheduled["state"], "Approved");
     assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
 
-    // An upgrade does not put the parent under its child's review, and the old violation locks nobody out.
+    // After an upgrade, the parent does not need its child's review, and the existing violation blocks no writes.
     cluster
         .api(0)
         .put("/config/env/colour", "blue")
@@ -176,7 +179,8 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     }
 }
 
-/// At cluster version 3 the parent's writes are validated and warned about, and need approval once an admin turns protection on.
+/// Checks that at cluster version 3 the parent's writes are validated and warned about, and need approval once an admin
+/// enables protection.
 pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Cluster) {
     let (api, team) = (cluster.api(0), Team::new(cluster, &recording.people()));
     api.put("/config/env/replicas", json!(11)).await.assert_status(422);

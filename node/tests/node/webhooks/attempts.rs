@@ -1,4 +1,4 @@
-//! One attempt at a time: what each kind of receiver makes of it.
+//! Tests single delivery attempts against receivers that behave in different ways.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -52,7 +52,7 @@ async fn send(sender: &Sender, url: &WebhookUrl) -> DeliveryResult {
     send_with("", sender, url).await
 }
 
-/// With `more` lines in the file of the target's secrets.
+/// Sends a signed message, appending `more` to the target's secret file.
 async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryResult {
     let secrets = WebhookSecrets::parse(&format!(
         "namespace: {}\n{NEW_KEY}\n{OLD_KEY}\n{more}",
@@ -72,7 +72,7 @@ async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryRes
     sender.send(message).await
 }
 
-/// The result that a receiver with `answer` makes.
+/// Returns the result of one attempt against a receiver with the given behaviour.
 async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
     let receiver = Receiver::tls(behaviour).await;
     let sender =
@@ -211,7 +211,7 @@ async fn name_resolving_to_internal_address_is_forbidden() {
         &["169.254.169.254"],
         &["fd00:ec2::254"],
         &["64:ff9b::7f00:1"],
-        // The first one alone would be fine.
+        // The first address alone would be allowed.
         &["8.8.8.8", "127.0.0.1"],
     ];
     for addresses in inside {
@@ -235,7 +235,7 @@ async fn plain_http_is_allowed_only_in_dev_mode() {
 
 #[tokio::test]
 async fn an_allowed_network_is_connected_to() {
-    // The test runs itself in an empty network namespace, so that the attempt cannot reach anybody's host.
+    // Rerun this test, by name, in an empty network namespace, so that the attempt cannot reach a real host.
     const ISOLATED: &str = "CONFMAN_TEST_ISOLATED";
     if std::env::var_os(ISOLATED).is_none() {
         let mut command = std::process::Command::new("unshare");
@@ -296,7 +296,7 @@ async fn unresolved_name_and_closed_port_have_distinct_causes() {
 #[tokio::test]
 async fn next_address_is_tried_when_first_fails() {
     let receiver = Receiver::tls(Behaviour::status(200, "")).await;
-    // Nothing listens on this address of the loopback network.
+    // Nothing listens on 127.0.0.9.
     let resolver = resolve_to_all(&["127.0.0.9", "127.0.0.1"]);
     let sender = sender(resolver, allow_loopback(), &receiver.roots);
     assert_eq!(

@@ -1,4 +1,4 @@
-//! From a publish to a receiver and back into the outbox, on a node of its own.
+//! Tests delivery end to end on an in-process node: from a publish, through the outbox, to a receiver.
 
 use std::path::Path;
 
@@ -50,7 +50,7 @@ pub(super) async fn set_webhooks(node: &Node, webhooks: Value) {
     put_settings(node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
 }
 
-/// Gives `/teams` these settings.
+/// Replaces the settings of `/teams`.
 pub(super) async fn put_settings(node: &Node, settings: Value) {
     let command = Command::PutNamespace(PutNamespace {
         actor: Actor::new(Principal::api_key("dev")),

@@ -1,4 +1,4 @@
-//! A receiver of webhooks that behaves as badly as it is told to, over TLS or plainly on the loopback.
+//! A mock webhook receiver on loopback, with or without TLS, whose responses tests can script.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -11,55 +11,53 @@ use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Name that the certificate of every receiver is for.
+/// The host name in every receiver's certificate.
 pub(crate) const HOST_NAME: &str = "hooks.test";
 
-/// How a receiver answers.
+/// How a receiver responds to each request.
 #[derive(Clone, Debug)]
 pub(crate) enum Behaviour {
-    /// These bytes, and then the connection is closed.
+    /// Writes these bytes and closes the connection.
     Bytes(String),
-    /// These bytes, and then more of the second for ever.
+    /// Writes the first string, then repeats the second forever.
     Endless(String, String),
-    /// Nothing, and the connection stays open.
+    /// Writes nothing and keeps the connection open.
     Hang,
-    /// Nothing, and the connection is closed.
+    /// Closes the connection without writing anything.
     Close,
 }
 
 impl Behaviour {
-    /// An answer with `status` and header lines, each ended with CR LF.
+    /// A complete response with `status` and extra header `lines`, each ending in CRLF.
     pub(crate) fn status(status: u16, lines: &str) -> Self {
         Self::Bytes(format!("HTTP/1.1 {status} Said\r\n{lines}content-length: 2\r\n\r\nok"))
     }
 }
 
-/// A request as it came.
+/// A request that the receiver recorded.
 #[derive(Clone, Debug)]
 pub(crate) struct ReceivedRequest {
-    /// First line.
+    /// The request line, such as `POST /in HTTP/1.1`.
     pub(crate) line: String,
-    /// Header lines.
+    /// Header names are lowercased.
     pub(crate) headers: Vec<(String, String)>,
-    /// Body.
     pub(crate) body: Vec<u8>,
 }
 
 impl ReceivedRequest {
-    /// The header `name`; empty where it is absent.
+    /// Returns the header `name`, or an empty string if it is absent.
     pub(crate) fn header(&self, name: &str) -> &str {
         let found = self.headers.iter().find(|(given, _)| given == name);
         found.map_or("", |(_, value)| value.as_str())
     }
 }
 
-/// A running receiver; ends when dropped.
+/// A running receiver, stopped on drop.
 pub(crate) struct Receiver {
-    /// Where it listens.
     pub(crate) address: SocketAddr,
-    /// What vouches for its certificate; empty where it is plain.
+    /// A root store that trusts the receiver's certificate. Empty without TLS.
     pub(crate) roots: RootCertStore,
-    /// That certificate; empty where it is plain.
+    /// The certificate in DER. Empty without TLS.
     pub(crate) certificate: Vec<u8>,
     state: Arc<ReceiverState>,
     _serving: AbortOnDropHandle<()>,
@@ -72,7 +70,7 @@ struct ReceiverState {
 }
 
 impl Receiver {
-    /// Over TLS, with a certificate for [`HOST_NAME`].
+    /// Starts a TLS receiver with a self-signed certificate for [`HOST_NAME`].
     pub(crate) async fn tls(behaviour: Behaviour) -> Self {
         let generated = rcgen::generate_simple_self_signed([HOST_NAME.to_owned()]).expect("a certificate can be made");
         let certificate: CertificateDer<'static> = generated.cert.der().clone();
@@ -88,7 +86,7 @@ impl Receiver {
         Self::start(behaviour, Some(TlsAcceptor::from(Arc::new(config))), der).await
     }
 
-    /// Without TLS.
+    /// Starts a receiver without TLS.
     pub(crate) async fn plain(behaviour: Behaviour) -> Self {
         Self::start(behaviour, None, Vec::new()).await
     }
@@ -113,17 +111,16 @@ impl Receiver {
         }
     }
 
-    /// Answers differently from now on.
     pub(crate) fn set_behaviour(&self, behaviour: Behaviour) {
         *self.state.behaviour.lock() = behaviour;
     }
 
-    /// Every request so far.
+    /// Returns the requests received so far.
     pub(crate) fn requests(&self) -> Vec<ReceivedRequest> {
         self.state.requests.lock().clone()
     }
 
-    /// How many connections there were.
+    /// Returns the number of connections accepted so far.
     pub(crate) fn connections(&self) -> usize {
         *self.state.connections.lock()
     }
@@ -140,7 +137,7 @@ async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<Rece
             match tls {
                 None => serve(tcp, &state).await,
                 Some(tls) => {
-                    // A client that does not trust this receiver is what some tests are about.
+                    // Some tests expect the client to reject this certificate, so a failed handshake is not an error.
                     if let Ok(stream) = tls.accept(tcp).await {
                         serve(stream, &state).await;
                     }
@@ -156,7 +153,7 @@ async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &Receiver
     };
     state.requests.lock().push(received);
     let behaviour = state.behaviour.lock().clone();
-    // A client may leave at any time.
+    // The client may disconnect at any time.
     let _ = match behaviour {
         Behaviour::Bytes(text) => stream.write_all(text.as_bytes()).await,
         Behaviour::Close => Ok(()),

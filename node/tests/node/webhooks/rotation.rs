@@ -1,4 +1,4 @@
-//! Values that are older than their schema allows: who reads them is told, and so are webhooks, once.
+//! Tests values that are overdue for rotation: readers get a header, and webhooks are notified once.
 
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, Timestamp};

@@ -1,4 +1,4 @@
-//! How webhook targets do, as admins of their namespace read it over HTTP, and as the metrics count it.
+//! Tests webhook target health, as reported to namespace admins over HTTP and in the metrics.
 
 use confman_core::access::Role;
 use confman_core::ids::Timestamp;
@@ -21,7 +21,7 @@ async fn read(node: &Node) -> HttpResponse {
     read
 }
 
-/// The status of the only target, once it is `state`.
+/// Waits until the only target is in `state`, and returns its status.
 async fn wait_for_status(node: &Node, state: &str) -> Value {
     eventually(state, async || {
         let status = read(node).await.json()["status"][0].clone();
@@ -30,7 +30,7 @@ async fn wait_for_status(node: &Node, state: &str) -> Value {
     .await
 }
 
-/// A node that tells `receiver` about `/teams`.
+/// Starts a node that sends the webhooks of `/teams` to `receiver`.
 async fn start_with_webhook(dir: &std::path::Path, receiver: &Receiver) -> Node {
     let node = start(dir).await;
     set_webhooks(&node, json!([target("hook", receiver)])).await;

@@ -1,4 +1,4 @@
-//! Signatures of Standard Webhooks checked by code of its own: HMAC (RFC 2104) by hand over SHA-256.
+//! An independent verifier of Standard Webhooks signatures, with its own HMAC-SHA256 (RFC 2104).
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -20,7 +20,7 @@ fn hmac_sha256(key: &[u8], message: &[u8]) -> Vec<u8> {
     outer.to_vec()
 }
 
-/// True if one of the signatures in `header` is that of `key` (`whsec_…`) over id, time and body.
+/// Whether `header` contains a valid signature by `key` (`whsec_…`) over the ID, timestamp and body.
 pub(crate) fn is_signed(key: &str, header: &str, (id, timestamp): (&str, &str), body: &[u8]) -> bool {
     let key = STANDARD
         .decode(key.trim_start_matches("whsec_"))

@@ -1,4 +1,4 @@
-//! `audit`: who did what, or whether the trail is whole.
+//! `audit`: lists audit events, or verifies the audit log's hash chain.
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditEnd, AuditEventView, AuditLine, Chain};
@@ -15,7 +15,7 @@ use crate::nodes::NodeConnection;
 use crate::table::{Cell, DIM, GOOD, Table};
 use crate::text::excerpt;
 
-/// Of what.
+/// Arguments of `audit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Audit {
     /// A key, or a namespace with its descendants. Default: the only `ConfigNamespace`.
@@ -29,7 +29,6 @@ pub(crate) struct Audit {
     verify: bool,
 }
 
-/// Shows or verifies it.
 pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
@@ -39,7 +38,8 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
     let limit = usize::from(args.limit);
     let mut events = newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
     if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &location.key, location.as_namespace()) {
-        // What looks like a key may be a namespace that no object here declares; where it is neither, the nodes say so.
+        // The apparent key may be a namespace without a `ConfigNamespace` here. If it is neither, the nodes report
+        // that.
         events = newest_events(&nodes, &namespace, None, limit).await?;
     }
     if events.is_empty() {
@@ -51,7 +51,7 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
     connection.print(&json!({"items": events}), || table(&events, wide))
 }
 
-/// The newest events of a namespace with everything below it, or of one key.
+/// Fetches the newest events of one key, or of a namespace and its descendants.
 async fn newest_events(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
@@ -67,7 +67,7 @@ async fn newest_events(
         cursor: None,
     });
     let mut events = Vec::new();
-    // A page may have fewer events than there are.
+    // A page may be short even though more events follow.
     while let Some(next) = paging.filter(|_| events.len() < limit) {
         let page = nodes
             .client
@@ -85,7 +85,7 @@ async fn newest_events(
     Ok(events)
 }
 
-/// Walks the trail here, on the caller's machine: a node that lies about it would have to break SHA-256.
+/// Verifies the hash chain on the client, so a lying node would have to break SHA-256.
 async fn verify(connection: &Connection, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = "read the audit log";
     let export = nodes

@@ -12,7 +12,7 @@ use crate::nodes::parse_value;
 use crate::request::colorize_diff;
 use crate::view::EffectiveView;
 
-/// Which namespaces.
+/// Arguments of `compare`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Compare {
     /// A namespace, whose values are shown with -.
@@ -24,7 +24,7 @@ pub(crate) struct Compare {
     exit_code: bool,
 }
 
-/// Shows the differences; of sensitive values only that there is one.
+/// Prints the differences. For a sensitive key, it only says that the values differ.
 pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), Failure> {
     let (first, second) = (
         EffectiveView::read(connection, &args.a).await?,

@@ -1,4 +1,5 @@
-//! `approve`, `reject` and `publish`: show a request, ask, and send the digest of exactly what was shown.
+//! `approve`, `reject` and `publish`: show a request, ask for confirmation, and submit a review bound to the digest of
+//! exactly what was shown. The review is written to the object's status, and the operator relays it to the nodes.
 
 mod governance;
 
@@ -25,7 +26,7 @@ use crate::table::BOLD;
 use crate::user::KubernetesUser;
 use crate::{candidates, select, warnings};
 
-/// Which request, and how sure the caller is.
+/// Arguments that select a request and confirm a decision on it.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DecisionArgs {
     /// Name of the publish request, or namespace/NAME or cluster/NAME for a governance change. Default: the only one
@@ -43,7 +44,7 @@ pub(crate) struct DecisionArgs {
 }
 
 impl DecisionArgs {
-    /// The consent of somebody who has read `digest` elsewhere.
+    /// Arguments for a caller who has already read `digest` elsewhere (in the console), so no prompt is shown.
     pub(super) fn confirmed(name: String, digest: String, comment: Option<String>) -> Self {
         let patience = TimeoutArgs {
             timeout: std::time::Duration::from_secs(30),
@@ -56,7 +57,6 @@ impl DecisionArgs {
         }
     }
 
-    /// The same for the nodes alone.
     pub(super) fn to_input(&self, decision: Decision) -> DecisionInput<'_> {
         DecisionInput {
             decision,
@@ -68,7 +68,7 @@ impl DecisionArgs {
     }
 }
 
-/// What is said beside a decision, and how long to wait for the cluster.
+/// The review comment, and how long to wait for the cluster to record the review.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct CommentArgs {
     /// Review comment, also recorded in the audit log.
@@ -78,7 +78,7 @@ pub(crate) struct CommentArgs {
     patience: TimeoutArgs,
 }
 
-/// Shows the change, asks, and decides about exactly what was shown.
+/// Shows the pending request or governance change, asks for confirmation, and submits the decision.
 pub(crate) async fn run(connection: &Connection, args: &DecisionArgs, decision: Decision) -> Result<(), Failure> {
     match args.name.as_deref().map(GovernedRef::parse).transpose()?.flatten() {
         None => run_request(connection, args, decision).await,
@@ -116,7 +116,8 @@ async fn run_request(connection: &Connection, args: &DecisionArgs, decision: Dec
     submit_decision(connection, &object, decision, &digest, &args.remark).await
 }
 
-/// Nobody agrees to what they were not shown. `how` it can be read.
+/// The error for a decision on a truncated diff: nobody may approve content they were not shown. `hint` says how to
+/// read the rest.
 pub(super) fn truncated_diff_error(decision: Decision, name: &str, digest: &str, hint: &str) -> Failure {
     let verb = decision.name().to_lowercase();
     FailureKind::Rejected.with_message(format!(
@@ -124,7 +125,7 @@ pub(super) fn truncated_diff_error(decision: Decision, name: &str, digest: &str,
     ))
 }
 
-/// Refuses where the caller has `read` something else than what waits now.
+/// Fails if the caller has reviewed a digest other than the current one.
 pub(super) fn check_reviewed_digest(reviewed: Option<&str>, name: &str, digest: &str) -> Result<(), Failure> {
     match reviewed {
         Some(reviewed) if reviewed != digest => Err(FailureKind::Rejected.with_message(format!(
@@ -134,7 +135,8 @@ pub(super) fn check_reviewed_digest(reviewed: Option<&str>, name: &str, digest: 
     }
 }
 
-/// The digest of an open request, which is of what it shows, and of what the caller has read.
+/// Returns the digest of an open request, after checking that it matches the object's content and the digest that the
+/// caller reviewed.
 fn verified_digest(
     object: &PublishRequest,
     namespace: &ConfigNamespace,
@@ -154,13 +156,13 @@ fn verified_digest(
     Ok(digest)
 }
 
-/// What a review binds to.
+/// Returns the digest that a review binds to. Empty until the cluster has accepted the request.
 pub(crate) fn status_digest(object: &PublishRequest) -> String {
     let status = object.status.as_ref();
     status.and_then(|status| status.digest.clone()).unwrap_or_default()
 }
 
-/// Asks the person at the terminal.
+/// Prompts for confirmation. Fails if standard input is not a terminal.
 pub(super) fn confirm(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
     let verb = decision.name().to_lowercase();
     if !io::stdin().is_terminal() {
@@ -177,7 +179,7 @@ pub(super) fn confirm(decision: Decision, name: &str, digest: &str) -> Result<bo
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
-/// Puts the decision into the status, in the caller's own name, and waits for what the cluster says to it.
+/// Writes the caller's review to the request's status, then waits for the cluster's response and prints it.
 pub(crate) async fn submit_decision(
     connection: &Connection,
     object: &PublishRequest,
@@ -190,7 +192,8 @@ pub(crate) async fn submit_decision(
     let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());
     let reviews = reviews.unwrap_or_default();
     let own_review = (user.name.as_str(), decision, digest);
-    // Before it is over an approval may have stopped counting, and is given once more; so is an undo that was refused.
+    // An identical review is written again while the request is open, because an approval may have stopped counting. An
+    // undo is always written again, because the earlier one may have been rejected.
     let steps_before = if is_final(object) && decision != Decision::Undo && has_review(reviews, own_review) {
         recorded_step_count(object)
     } else {
@@ -204,7 +207,6 @@ pub(crate) async fn submit_decision(
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
-/// How many steps the cluster has recorded.
 fn recorded_step_count(object: &PublishRequest) -> usize {
     object.status.as_ref().map_or(0, |status| status.recorded.len())
 }
@@ -214,8 +216,8 @@ fn has_review(reviews: &[Review], (reviewer, decision, digest): (&str, Decision,
     own.any(|own| own.decision == decision.name() && own.reviewed_digest == digest)
 }
 
-/// Adds what the reviewer said to the `reviews` of the object `name`, or replaces their own, by a JSON patch (RFC 6902). It fails if
-/// what waits is not the one that was read: its digest is at `digest_path`. The object as it is then.
+/// Adds the review to the status of object `name` by JSON patch (RFC 6902), replacing the reviewer's earlier one, and
+/// returns the updated object. The patch fails unless `digest_path` still holds the reviewed digest.
 async fn write_review<K: Object>(
     connection: &Connection,
     (name, digest_path): (&str, &str),

@@ -1,4 +1,4 @@
-//! `diff`: what a request changes, what applying some manifests would, or what changed between two versions of a key.
+//! `diff`: shows the changes in a request, in manifests if they were applied, or between two versions of a key.
 
 mod plan;
 mod report;
@@ -18,7 +18,7 @@ use crate::output::Format;
 use crate::request::colorize_diff;
 use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
-/// Of what.
+/// Arguments of `diff`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Diff {
     /// Name of a publish request, or a key.
@@ -40,7 +40,7 @@ pub(crate) struct Diff {
 }
 
 impl Diff {
-    /// Whether it is of manifests.
+    /// Returns whether manifests (`-f`) are compared, rather than a request or a key.
     pub(crate) fn has_files(&self) -> bool {
         self.what.is_none()
     }
@@ -70,7 +70,7 @@ async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Fail
     }
 }
 
-/// Shows it. Only keys have a `/` in them.
+/// Prints the diff. An argument that contains `/` is a key; anything else is a request name.
 pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Failure> {
     let output = connection.options.output;
     let Some(what) = &args.what else {

@@ -1,4 +1,5 @@
-//! Commands against the nodes at `--url`, without Kubernetes: requests are made and decided over HTTP.
+//! Direct mode: runs commands against the nodes at `--url`, without Kubernetes. Requests are submitted and reviewed
+//! over HTTP.
 
 pub(super) mod review;
 
@@ -21,26 +22,26 @@ use crate::request::print_effective;
 use crate::text::sanitize;
 use crate::{credential, draft, warnings};
 
-/// How long Kubernetes has to say whether it knows the target.
+/// Time limit for asking Kubernetes whether it has an object for the target.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often `--wait` reads the request.
+/// How often `--wait` polls the request.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a command is about.
+/// The subject of a command, which determines whether direct mode is used.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Target<'a> {
     /// A namespace to import or export.
     Namespace(&'a str),
     /// A key, or a namespace to read.
     Location(&'a str),
-    /// A request.
+    /// A publish request, by name or ID.
     Request(&'a str),
-    /// Nothing is named.
+    /// The command names no subject.
     Any,
 }
 
-/// Whether a command goes to the nodes alone. `--url` with a credential also serves commands that work through Kubernetes,
-/// so whatever Kubernetes has an object for stays there.
+/// Returns whether a command should use direct mode. `--url` with a credential is also valid for commands that go
+/// through Kubernetes, so a target that has a Kubernetes object keeps using Kubernetes.
 pub(super) async fn should_use(options: &Options, target: Target<'_>) -> bool {
     if options.no_kubernetes {
         return true;
@@ -92,7 +93,7 @@ async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result
     }
 }
 
-/// A key or a namespace by its whole path.
+/// Parses the absolute path of a key or namespace.
 pub(super) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
     if !text.starts_with('/') {
         return Err(
@@ -102,12 +103,12 @@ pub(super) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
     ConfigLocation::resolve(&[], text)
 }
 
-/// A namespace by its whole path.
+/// Parses the absolute path of a namespace.
 pub(super) fn parse_namespace(text: &str) -> Result<NamespacePath, Failure> {
     parse_location(text)?.as_namespace()
 }
 
-/// Refuses to wait for what only Kubernetes knows.
+/// Rejects `--wait=delivered`, because only Kubernetes knows about rollouts.
 pub(super) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
     if wait.wait == Some(WaitUntil::Delivered) {
         return Err(FailureKind::Usage.with_message(
@@ -118,7 +119,7 @@ pub(super) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Submits the change of one key.
+/// Submits a change to one key over HTTP.
 pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failure> {
     check_wait(args.wait)?;
     let (location, request_args) = (parse_location(&args.change.key)?, &args.change.about);
@@ -150,14 +151,14 @@ pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failu
     report_submission(options, &nodes, opened, args.wait).await
 }
 
-/// Says what a new request waits for, and with `wait` what becomes of it.
+/// Prints the status of a new request. With `--wait`, first polls until the request reaches a final state.
 pub(super) async fn report_submission(
     options: &Options,
     nodes: &NodeConnection,
     opened: PublishRequestView,
     wait: WaitArgs,
 ) -> Result<(), Failure> {
-    // Only a read tells who can approve. The request is open whether or not that works.
+    // Only a read returns the eligible approvers. The request is open even if this read fails.
     let mut request = review::get_request(nodes, opened.id.as_str()).await.unwrap_or(opened);
     print_effective(&inheritance::effective_lines(&request));
     warnings::print_all(&warnings::from_response(&request.warnings));

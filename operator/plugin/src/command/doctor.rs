@@ -17,7 +17,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::nodes::NodeConnection;
 use crate::user::KubernetesUser;
 
-/// Prints every finding, and fails if one of them did.
+/// Prints all findings, and fails if any check failed.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     // Without the API server nothing else can be checked.
     let user = KubernetesUser::current(connection).await?;
@@ -61,7 +61,7 @@ async fn check_with_cluster(
     }
 }
 
-/// The findings about identity and about inheritance, which share one login.
+/// Runs the identity and inheritance checks, which share one login.
 async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
     let Some(cluster) = cluster else {
         return (skipped_without_cluster(), skipped_without_cluster());

@@ -1,4 +1,4 @@
-//! `edit`: a namespace's own values in an editor, submitted as one request.
+//! `edit`: opens a namespace's own values in an editor, and submits the changes as one request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use crate::nodes::parse_value;
 use crate::output::print_notice;
 use crate::view::EffectiveView;
 
-/// Which namespace.
+/// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Edit {
     /// Name of the `ConfigNamespace`.
@@ -59,7 +59,7 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
         let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());
         return Err(failure.kind.with_message(message));
     }
-    // A leftover file in the temporary folder does no harm.
+    // A leftover file in the temporary directory is harmless.
     let _ = std::fs::remove_file(file);
     Ok(())
 }
@@ -81,7 +81,7 @@ fn render_document(view: &EffectiveView, withheld: &BTreeSet<ConfigKey>) -> Resu
     ))
 }
 
-/// A new file that only the caller can read.
+/// Writes `text` to a new temporary file that only the caller can read.
 fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     let file = tempfile::Builder::new()
         .prefix("confman-edit-")
@@ -126,13 +126,13 @@ fn is_json_compatible(value: &serde_yaml::Value) -> bool {
     }
 }
 
-/// The new value of each key that `text` changes; none for a deletion.
+/// Returns the new value of each key that the edited `text` changes; `None` means a deletion.
 fn parse_changes(
     before: &Values,
     text: &str,
     withheld: &BTreeSet<ConfigKey>,
 ) -> Result<BTreeMap<ConfigKey, Option<ConfigValue>>, String> {
-    // Unlike a JSON value, a YAML value refuses duplicate keys.
+    // Parse as a YAML value first: unlike a JSON value, it rejects duplicate keys.
     let document = serde_yaml::from_str::<serde_yaml::Value>(text).map_err(|error| error.to_string())?;
     if document.is_null() {
         return Ok(BTreeMap::new());
@@ -153,7 +153,7 @@ fn parse_changes(
             before.get(&key),
             ConfigValue::from_json_text(json.get()).map_err(|error| invalid(&error))?,
         );
-        // A secret reference looks like a string, and stays a reference.
+        // A secret reference is displayed as a string, but must remain a reference.
         if old.is_some_and(|old| old.value_type() == ValueType::SecretRef) {
             new =
                 ConfigValue::from_reference(&new.json_string().unwrap_or_default()).map_err(|error| invalid(&error))?;

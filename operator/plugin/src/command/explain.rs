@@ -1,4 +1,4 @@
-//! `explain`: why a request is not published, and who can do what about it.
+//! `explain`: says why a request is not published, and who can unblock it.
 
 use std::fmt::Write as _;
 
@@ -18,7 +18,7 @@ use crate::table::BOLD;
 use crate::text::sanitize;
 use crate::{candidates, delivery, select};
 
-/// Which request.
+/// Arguments of `explain`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Explain {
     /// Name of the publish request. Default: the only open one.
@@ -26,19 +26,18 @@ pub(crate) struct Explain {
     name: Option<String>,
 }
 
-/// Where a request stands and how it goes on.
+/// The output of `explain`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Explanation {
-    /// Why it is where it is.
+    /// The reason for the request's current state.
     why: String,
-    /// What led there.
+    /// The request's history: recorded steps, rejected reviews and delivery status.
     facts: Vec<String>,
-    /// What somebody can do now.
+    /// The next action and who can take it; empty if there is none.
     next: String,
 }
 
-/// Explains it.
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
     let object = select::open_request(connection, args.name.as_deref(), ("is open", |_: &_, _: &_| true)).await?;
     let explanation = explain(&object);

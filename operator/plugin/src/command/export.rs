@@ -21,7 +21,7 @@ use crate::output::{self, print_notice, to_yaml_file, write_raw};
 use crate::text::sanitize;
 use crate::view::EffectiveView;
 
-/// What, and in which form.
+/// Arguments of `export`.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Export {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
@@ -56,7 +56,7 @@ pub(crate) struct Export {
     effective: bool,
 }
 
-/// Writes the namespace's own values.
+/// Exports the namespace's own values, plus inherited ones with `--effective`.
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
     let view = if direct::should_use(options, Target::Namespace(&args.name)).await {
         EffectiveView::from_nodes(&NodeConnection::direct(options)?, direct::parse_namespace(&args.name)?).await?
@@ -268,7 +268,7 @@ mod tests {
         entries.map(|(key, entry)| (key, entry.value)).collect()
     }
 
-    /// False if the export is refused.
+    /// Asserts that `values` survive an export and import. Returns `false` if the export is rejected.
     fn round_trips(format: Format, values: &Values) -> bool {
         let Ok(bytes) = exported(format, values, &Export::default()) else {
             return false;

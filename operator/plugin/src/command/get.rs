@@ -1,4 +1,4 @@
-//! `get`: a value as its namespace sees it, or all of them.
+//! `get`: prints one effective value, or a namespace's whole effective view.
 
 use std::io::{self, IsTerminal as _};
 
@@ -21,7 +21,7 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{Cell, DIM, Table};
 use crate::text::{excerpt, sanitize};
 
-/// What is read.
+/// Arguments of `get`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Get {
     /// A key, or a namespace for its effective view. Default: the only `ConfigNamespace`.
@@ -29,7 +29,7 @@ pub(crate) struct Get {
     pub(super) place: Option<String>,
 }
 
-/// Prints a value and nothing else, so that it can be used; -o wide says where it comes from.
+/// Prints only the value, so that scripts can use it. `-o wide` also shows its origin.
 pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
     show(
@@ -40,7 +40,7 @@ pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failu
     .await
 }
 
-/// The same with these nodes.
+/// Prints the value or view at `location`, read from `nodes`. Also used in direct mode.
 pub(super) async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = format!("read {}", location.path());
     let Some(key) = &location.key else {
@@ -48,7 +48,7 @@ pub(super) async fn show(options: &Options, nodes: &NodeConnection, location: &C
     };
     let value = nodes.client.effective_value(&location.namespace, key).await;
     if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, location.as_namespace()) {
-        // It is a namespace that no object here declares, and the answer was a page of what it sees.
+        // The path is a namespace without a `ConfigNamespace` here, so the response was a page of its effective view.
         return list(options, nodes, &namespace).await;
     }
     let Some(value) = value.map_err(|error| nodes.to_failure(&what, &error))? else {
@@ -88,7 +88,7 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
     if !io::stdout().is_terminal() {
         return write_raw(text.as_bytes());
     }
-    // Otherwise the prompt would stand behind the value.
+    // End with a newline, so that the shell prompt starts on its own line.
     let end = if text.ends_with('\n') { "" } else { "\n" };
     write(&(sanitize(&text) + end))
 }

@@ -1,4 +1,4 @@
-//! `history`: the versions of a key, and who let each of them through.
+//! `history`: lists the versions of a key, with the requester and approvers of each.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::output::write;
 use crate::table::{Cell, GOOD, Table};
 use crate::text::excerpt;
 
-/// Which key.
+/// Arguments of `history`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct History {
     /// The key.
@@ -28,7 +28,7 @@ pub(crate) struct History {
     key: String,
 }
 
-/// Lists them, the newest first.
+/// Prints the versions, newest first.
 pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), Failure> {
     let location = ConfigLocation::find(connection, &args.key).await?;
     let key = location.key()?;
@@ -54,7 +54,7 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
     write(&table(&versions, &requesters, output.is_wide()))
 }
 
-/// Who asked for what went live: the audit trail knows.
+/// Looks up in the audit log who submitted the request behind each of `versions`.
 async fn find_requesters(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
@@ -66,7 +66,7 @@ async fn find_requesters(
         ..AuditQuery::default()
     };
     let mut requesters = query_submitters(nodes, namespace, by_key).await?;
-    // The submission of a change set names no key.
+    // The submission event of a change set has no key, so query those by request ID.
     for request in versions.iter().filter_map(|version| version.request_id.as_ref()) {
         if !requesters.contains_key(request) {
             let by_request = AuditQuery {
@@ -79,7 +79,7 @@ async fn find_requesters(
     Ok(requesters)
 }
 
-/// Who submitted each request that matches `query`.
+/// Returns the submitter of each request that matches `query`.
 async fn query_submitters(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
@@ -117,7 +117,7 @@ fn table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, 
             (None, _) => "(not shown)".to_owned(),
         };
         let approvers: Vec<_> = version.approvers.iter().map(Principal::to_string).collect();
-        // Without a request it was written, not asked for.
+        // A version without a request was written directly, so show its writer.
         let request = version.request_id.as_ref();
         let requester = request.map_or(Some(&version.published_by), |request| requesters.get(request));
         let mut row: Vec<Cell> = vec![

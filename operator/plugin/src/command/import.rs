@@ -1,4 +1,4 @@
-//! `import`: the keys of a file, a directory or a `ConfigMap`, as one request.
+//! `import`: submits the keys of a file, a directory or a `ConfigMap` as one request.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::text::sanitize;
 use crate::view::EffectiveView;
 
-/// Where to, and from what.
+/// Arguments of `import`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Import {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
@@ -42,10 +42,10 @@ pub(crate) struct Import {
     how: ChangeSetArgs,
 }
 
-/// No value is a deletion.
+/// New values by key; `None` deletes the key.
 type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
 
-/// Shows what differs from the namespace, and submits it.
+/// Prints the diff against the namespace and submits it.
 pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
     if !args.files.has_source() {
         return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));
@@ -114,7 +114,8 @@ fn change_set(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
     }
 }
 
-/// The keys whose old or new value is inherited, by a dry run: only the nodes know what a deletion reveals.
+/// Describes the keys whose old or new value is inherited. Uses a dry run, because only the nodes know which value a
+/// deletion reveals.
 async fn preview_effective(view: &EffectiveView, imported: &ImportResult, changes: &Changes) -> Vec<String> {
     let is_inherited = |key| view.values.contains_key(key) && view.own_value(key).is_none();
     if !changes.iter().any(|(key, value)| value.is_none() || is_inherited(key)) {
@@ -233,12 +234,13 @@ fn is_sensitive(view: &EffectiveView, key: &ConfigKey) -> bool {
     view.values.get(key).is_some_and(|live| live.sensitive)
 }
 
-/// Whether the schema or the import takes `key` for a secret.
+/// Returns whether the schema marks `key` as sensitive, or the import detected a credential in it.
 fn is_secret(view: &EffectiveView, imported: &ImportResult, key: &ConfigKey) -> bool {
     is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential)
 }
 
-/// Whether `entry` is what an export of `live` to its format holds, so that a key keeps a type that the format lacks.
+/// Returns whether `entry` equals what exporting `live` to the same format would produce. This lets a key keep a type
+/// that the format cannot express.
 fn is_unchanged(live: &ConfigValue, entry: &Entry) -> bool {
     let has_no_type = live.json_string().is_some() || !entry.format.is_typed();
     let is_text = entry.value.value_type() == ValueType::String;

@@ -1,4 +1,4 @@
-//! `promote`: one request that copies values from one namespace to another.
+//! `promote`: copies values from one namespace to another, as one request.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::nodes::parse_value;
 use crate::output::print_notice;
 use crate::view::EffectiveView;
 
-/// From where, to where, and what.
+/// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Promote {
     /// The namespace to copy from.

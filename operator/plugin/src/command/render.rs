@@ -1,5 +1,5 @@
-//! `render`: a manifest to be kept in Git. That of a publish request is named by its content, so that another value is another
-//! object: what people have reviewed never changes.
+//! `render`: prints a manifest to commit to Git. A `PublishRequest` is named after its content, so a different value
+//! yields a different object and reviewed objects never change.
 
 use confman_api::value::ValueType;
 use confman_crds::{ConfigSet, ConfigSetSpec};
@@ -18,7 +18,7 @@ use crate::value::{ChangeArgs, survives_kubectl};
 
 const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 
-/// What is to be asked for.
+/// Arguments of `render`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(
     mut_arg("key", |key| key.value_name("KEY|NAMESPACE").help("The key; with --from-file, the ConfigNamespace")),
@@ -35,7 +35,7 @@ pub(crate) struct Render {
     name: Option<String>,
 }
 
-/// Prints it. Kubernetes is only asked for a whole path or a `ConfigMap`.
+/// Prints the manifest. Contacts Kubernetes only to resolve an absolute path or read a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
     if args.files.has_source() {
         return print(options, &build_config_set(options, args).await?);
@@ -77,7 +77,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
     Ok(set)
 }
 
-/// The name of the `ConfigNamespace` that `text` names.
+/// Resolves an object name or absolute path to the name of a `ConfigNamespace`.
 async fn resolve_config_namespace(options: &Options, text: &str) -> Result<String, Failure> {
     if !text.contains('/') {
         return Ok(text.to_owned());

@@ -13,7 +13,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
 
-/// Which request.
+/// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Revert {
     /// Name of the published `PublishRequest`.
@@ -22,7 +22,7 @@ pub(crate) struct Revert {
     how: ChangeSetArgs,
 }
 
-/// Which namespace and time.
+/// Arguments of `restore`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Restore {
     /// Name of the `ConfigNamespace`.
@@ -68,7 +68,7 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
     .await
 }
 
-/// The nodes work out the changes; the request itself goes through Kubernetes, like any other.
+/// Has the nodes compute the changes in a dry run, then submits them through Kubernetes like any other request.
 async fn plan_and_submit(
     connection: &Connection,
     namespace: &ConfigNamespace,
@@ -92,7 +92,7 @@ async fn plan_and_submit(
     .await
 }
 
-/// The rollbacks and deletions of `plan`, each only valid while the key is as it was planned.
+/// Converts the rollbacks and deletions in `plan` to `spec.changes`, each pinned to the key version that the plan saw.
 pub(super) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
     let only = plan
         .key

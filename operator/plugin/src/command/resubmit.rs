@@ -1,4 +1,4 @@
-//! `resubmit`: a new request for the unchanged spec of a `ConfigSet`.
+//! `resubmit`: creates a new request for the unchanged spec of a `ConfigSet`.
 
 use std::ops::ControlFlow;
 
@@ -11,7 +11,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::outcome::{self, TimeoutArgs, WaitStep};
 use crate::text::sanitize;
 
-/// Which `ConfigSet`.
+/// Arguments of `resubmit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Resubmit {
     /// Name of the `ConfigSet`.
@@ -21,7 +21,7 @@ pub(crate) struct Resubmit {
     patience: TimeoutArgs,
 }
 
-/// Makes the caller its editor, and waits until the cluster has answered.
+/// Annotates the `ConfigSet`, which makes the caller its editor, and waits for the cluster's response.
 pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), Failure> {
     let name = &args.name;
     let patch = json!({"metadata": {"annotations": {RESUBMIT: jiff::Timestamp::now().to_string()}}});

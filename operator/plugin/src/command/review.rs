@@ -1,4 +1,4 @@
-//! `review`: what waits for the caller, or everything about one request.
+//! `review`: lists the requests that await the caller, or shows one request in full.
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -18,7 +18,7 @@ use crate::request::{hold_reason, is_final, requester, state, table, verify_dige
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
-/// Which requests.
+/// Arguments of `review`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Review {
     /// The request to show, or namespace/NAME or cluster/NAME for a governance change.
@@ -29,7 +29,6 @@ pub(crate) struct Review {
     pub(super) all: bool,
 }
 
-/// Shows them.
 pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Failure> {
     let output = connection.options.output;
     if let Some(name) = &args.name {
@@ -59,7 +58,7 @@ pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Fa
     })
 }
 
-/// Shows looser governance that waits at an object.
+/// Shows the governance loosening that is pending on an object.
 async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Result<(), Failure> {
     let object = connection.get::<K>(name).await?;
     let GovernanceState { path, pending, .. } = object.governance_state();
@@ -78,7 +77,7 @@ async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {
     let difference = RequestDiff::load(connection, &object).await;
     write(&describe(&object, &namespace.spec.path, &difference, Timestamp::now()))?;
     write(&impact_line(connection, &object, &namespace).await)?;
-    // What is decided was checked when it was: the rules of then made its digest.
+    // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
     if is_final(&object) {
         Ok(())
     } else {
@@ -86,7 +85,7 @@ async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {
     }
 }
 
-/// Whether this person can do something about a request that is their turn. The cluster has the last word.
+/// Returns whether the request awaits this user's approval or publication. Only a hint: the cluster decides.
 pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bool {
     let Some(status) = &request.status else {
         return false;
@@ -94,11 +93,11 @@ pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bo
     let is_contributor =
         user.is_same_user(requester(request)) || request.spec.on_behalf_of.iter().any(|name| user.is_same_user(name));
     let has_reviewed = status.reviews.iter().any(|review| user.is_same_user(&review.reviewer));
-    // Where nobody is named, nobody has said that it is not for this person.
+    // An empty list of eligible approvers excludes nobody.
     let is_eligible = status.eligible_approvers.is_empty() || user.is_among(&status.eligible_approvers);
     match state(request) {
         "PendingReview" => is_eligible && !is_contributor && !has_reviewed,
-        // Nobody approves their own change, and every publisher may put an approved one live.
+        // Contributors cannot approve their own change, but any publisher may publish an approved one.
         "Approved" => hold_reason(status).is_none() && (is_eligible || is_contributor),
         _ => false,
     }

@@ -1,4 +1,4 @@
-//! `rollback`: ask for an earlier version of a key. It becomes a new version with the old value.
+//! `rollback`: requests an earlier version of a key. The old value is published as a new version.
 
 use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::location::ConfigLocation;
 use crate::value::{RequestArgs, object_and_key};
 
-/// Which version.
+/// Arguments of `rollback`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Rollback {
     /// The key.
@@ -25,7 +25,6 @@ pub(crate) struct Rollback {
     wait: WaitArgs,
 }
 
-/// Submits it.
 pub(crate) async fn run(connection: &Connection, args: &Rollback) -> Result<(), Failure> {
     let (object, key) = object_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
     let spec =

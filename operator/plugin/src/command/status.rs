@@ -1,4 +1,4 @@
-//! `status`: how the cluster does, which namespaces there are, and what waits to be approved.
+//! `status`: shows cluster health, config namespaces and open requests.
 
 use confman_api::client::ClientError;
 use confman_api::cluster::ClusterStatusView;
@@ -18,7 +18,7 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{BAD, Cell, DIM, GOOD, Table, WAITING};
 use crate::text::{format_bytes, sanitize};
 
-/// Everything of a Kubernetes namespace.
+/// The output of `status` for one Kubernetes namespace.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct StatusReport {
@@ -27,17 +27,16 @@ struct StatusReport {
     open_requests: Vec<PublishRequest>,
 }
 
-/// A cluster as its object says it is, and as its nodes do.
+/// A `ConfmanCluster` together with the status that its nodes report.
 #[derive(Serialize)]
 struct ClusterReport {
     object: ConfmanCluster,
-    /// What its nodes say of each other, if the caller may ask them.
+    /// The nodes' own view of the cluster, if the caller may read it.
     nodes: Option<ClusterStatusView>,
-    /// Why they were not asked, or did not answer.
+    /// The reason why `nodes` is missing.
     note: Option<String>,
 }
 
-/// Shows it.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     let namespaces = connection.list::<ConfigNamespace>().await?;
     let objects = if connection.options.confman.is_some() {
@@ -72,7 +71,8 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     connection.print(&status, || render(&status, Timestamp::now()))
 }
 
-/// What nodes say of themselves is for admins of the whole cluster: without it the rest is still worth showing.
+/// Fetches the nodes' status, which only root admins may read. The error is a note to display with the rest of the
+/// report.
 async fn fetch_node_status(connection: &Connection, cluster: &ConfmanCluster) -> Result<ClusterStatusView, String> {
     let unavailable = |_| format!("lag and disks cannot be shown: `{KUBECTL_CONFMAN} doctor` says why");
     let root = ConfigLocation {
@@ -127,7 +127,7 @@ fn cluster_table(cluster: &ConfmanCluster) -> String {
     table.to_string()
 }
 
-/// `True` or what stands in its place, and why, or a freeze and what waits for another admin.
+/// Returns the READY and REASON cells. For a ready object, REASON mentions a freeze or pending governance change.
 fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
     let found = conditions.iter().find(|condition| condition.type_ == "Ready");
     let is_pending = |condition: &&Condition| condition.type_ == "GovernancePending" && condition.status == "True";

@@ -1,4 +1,5 @@
-//! `submit`: ask for a change of a key, and say what it waits for.
+//! `submit`: creates a `PublishRequest` for one key and reports what it waits for. The other commands that create
+//! requests share `submit` and `open`.
 
 use std::time::Duration;
 
@@ -19,12 +20,12 @@ use crate::terms::TermOptions;
 use crate::value::{ChangeArgs, RequestArgs};
 use crate::{delivery, draft, warnings};
 
-/// The cluster takes a request within a moment, or says why not.
+/// How long to wait for the cluster to accept or reject a new request. Normally this takes a moment.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
-/// The same change may be asked for so many times while the earlier requests are still there.
+/// How often the same change can be submitted while its earlier request objects still exist.
 const MAX_IDENTICAL_REQUESTS: u32 = 100;
 
-/// What is asked for.
+/// Arguments of `submit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Submit {
     #[command(flatten)]
@@ -37,7 +38,7 @@ pub(crate) struct Submit {
     pub(crate) wait: WaitArgs,
 }
 
-/// The options of a command that works out a change set.
+/// Options shared by the commands that compute a change set.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ChangeSetArgs {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
@@ -50,7 +51,7 @@ pub(crate) struct ChangeSetArgs {
 }
 
 impl ChangeSetArgs {
-    /// What the request says besides its changes.
+    /// Returns the request's reason and terms, using `default_reason` if `--reason` is absent.
     pub(super) fn to_request_args(&self, default_reason: Option<&str>) -> RequestArgs {
         RequestArgs {
             reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
@@ -60,7 +61,7 @@ impl ChangeSetArgs {
     }
 }
 
-/// Whether to wait for the others.
+/// Options for waiting until a request is published or delivered.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct WaitArgs {
     /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
@@ -72,14 +73,13 @@ pub(crate) struct WaitArgs {
     pub(super) timeout: Option<Duration>,
 }
 
-/// What to wait for.
+/// The value of `--wait`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum WaitUntil {
     Published,
     Delivered,
 }
 
-/// Submits it.
 pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Failure> {
     let request = if args.draft {
         draft::request(connection, &args.change).await?
@@ -89,7 +89,8 @@ pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Fa
     submit(connection, request, args.wait).await
 }
 
-/// Makes the object, waits until the cluster has taken it, and with `wait` until it is decided or delivered.
+/// Creates the request and waits until the cluster accepts it. With `--wait`, also waits until it is decided or
+/// delivered.
 pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: WaitArgs) -> Result<(), Failure> {
     if wait.wait == Some(WaitUntil::Delivered) {
         delivery::check_rollout(connection, &request).await?;
@@ -121,14 +122,15 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
-/// Creates the object, and waits until the cluster has taken it.
+/// Creates the `PublishRequest` and waits until the cluster accepts it. A new object that is rejected is deleted again.
 pub(super) async fn open(
     connection: &Connection,
     request: PublishRequest,
 ) -> Result<WaitOutcome<PublishRequest>, Failure> {
     let (mut name, mut is_new) = create(connection, request.clone()).await?;
     let mut accepted = wait_until_accepted(connection, &name).await;
-    // A manifest that is applied again asks for nothing new. Whoever types it again does, also when the request of then is gone.
+    // The cluster treats a re-applied manifest as a duplicate. A user who repeats the command wants a new request, even
+    // if the earlier object is gone, so retry under the next name.
     let mut duplicates = Vec::new();
     while is_new
         && let Ok(outcome) = &accepted
@@ -158,7 +160,7 @@ pub(super) async fn open(
     accepted
 }
 
-/// Waits until the cluster has taken the request `name`, or has refused it.
+/// Waits until the cluster has accepted or rejected request `name`.
 async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<WaitOutcome<PublishRequest>, Failure> {
     outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
         let waiting = || {
@@ -174,7 +176,8 @@ async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<Wait
     .await
 }
 
-/// Deletes a request that was refused: the cluster would be asked again, and might take it when nobody expects that any more.
+/// Deletes a request that the cluster rejected. Otherwise the operator would retry it, and it might be accepted when
+/// nobody expects that any more.
 async fn delete_if_rejected(connection: &Connection, name: &str) {
     let deleted = match connection.get_request(name).await {
         Ok(object) if is_submission_rejected(&object) => delete(connection, &object).await,
@@ -186,8 +189,8 @@ async fn delete_if_rejected(connection: &Connection, name: &str) {
     }
 }
 
-/// Makes the object under its name, which stands for its content. Where that is taken by a request that is open, it is the same
-/// one; by one that is decided or was refused, this is another try and gets a number. Says whether it was made.
+/// Creates the object under its content-derived name, and returns the name and whether the object is new. An open
+/// request with that name is reused; a finished or rejected one leads to a numbered name.
 async fn create(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
     let api = connection.api::<PublishRequest>();
     let base_name = request.name_any();

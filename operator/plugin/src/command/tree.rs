@@ -1,4 +1,4 @@
-//! `tree`: namespaces and keys, each below the one that it is in.
+//! `tree`: prints namespaces and their keys as a tree.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,7 +15,7 @@ use crate::location::ConfigLocation;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::table::{BOLD, DIM};
 
-/// Where to begin.
+/// Arguments of `tree`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Tree {
     /// The namespace to start from. Default: the only `ConfigNamespace`.
@@ -23,7 +23,7 @@ pub(crate) struct Tree {
     top: Option<String>,
 }
 
-/// Shows what the caller may read.
+/// Prints the namespaces and keys that the caller may read.
 pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
     let top = location.as_namespace()?;
@@ -50,7 +50,7 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
     connection.print(&data, || draw(top.as_str(), &branches))
 }
 
-/// One namespace with its keys, then the namespaces below it.
+/// Draws namespace `top`: its keys first, then its child namespaces.
 fn draw(top: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
     let mut text = format!("{BOLD}{top}{BOLD:#}\n");
     draw_below(top, "", branches, &mut text);
@@ -84,7 +84,7 @@ fn draw_below(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView
     }
 }
 
-/// The nearest namespace above that is shown.
+/// Returns the nearest ancestor of `path` that is in `branches`.
 fn parent<'a>(path: &str, branches: &'a BTreeMap<String, Vec<&KeyView>>) -> Option<&'a str> {
     let above = |candidate: &&String| {
         let candidate = candidate.trim_end_matches('/');

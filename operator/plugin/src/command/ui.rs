@@ -1,6 +1,10 @@
-//! `ui`: serves the web console on the loopback, as the kubeconfig's user.
+//! `ui`: serves the web console on the loopback interface, acting as the kubeconfig's user. Submissions and reviews go
+//! through Kubernetes where the namespace allows it; other API requests are relayed to the nodes.
 
-#![allow(clippy::result_large_err, reason = "a problem ends its request")]
+#![allow(
+    clippy::result_large_err,
+    reason = "a Problem is returned at most once per HTTP request"
+)]
 
 mod backend;
 mod delivery;
@@ -35,10 +39,10 @@ use crate::failure::{Failure, FailureKind};
 use crate::kubeconfig;
 use crate::output::{print_notice, write};
 
-/// Lists the `ConfigSet` objects of a config namespace, which nodes do not know.
+/// Route that lists the `ConfigSet` objects of a config namespace. The nodes do not know about them.
 const CONFIG_SETS_PATH: &str = "/ui/config-sets";
 
-/// Where to serve.
+/// Arguments of `ui`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Ui {
     /// Port on 127.0.0.1. Default: any free one.
@@ -86,7 +90,7 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
     LocalSet::new().run_until(accept(listener, server)).await
 }
 
-/// The printed link still works where there is no browser.
+/// Tries to open `url` in a browser. Errors are ignored, because the printed link still works.
 fn open_browser(url: &str) {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = Command::new(opener);
@@ -101,7 +105,7 @@ fn open_browser(url: &str) {
 async fn accept(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure> {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
-            // Out of file descriptors, until some connection ends.
+            // Probably out of file descriptors; wait for a connection to close.
             tokio::time::sleep(Duration::from_millis(100)).await;
             continue;
         };

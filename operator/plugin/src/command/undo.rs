@@ -1,4 +1,4 @@
-//! `undo`: take a published request back alone, within the undo window that its reviewers approved.
+//! `undo`: reverses a published request without a new review, within the undo window that its reviewers approved.
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_crds::PublishRequest;
@@ -15,7 +15,7 @@ use crate::output::write;
 use crate::request::verify_digest;
 use crate::{candidates, select};
 
-/// Which request, and how sure the caller is.
+/// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(mut_arg("name", |name| name
     .help("Name of the published request. Default: the only one that can be undone")
@@ -25,7 +25,7 @@ pub(crate) struct Undo {
     pub(super) consent: DecisionArgs,
 }
 
-/// Shows what is restored, asks, and undoes exactly that request.
+/// Shows what would be restored, asks for confirmation, and undoes exactly that request.
 pub(crate) async fn run(connection: &Connection, args: &DecisionArgs) -> Result<(), Failure> {
     let input = args.to_input(Decision::Undo);
     if input.name.is_some_and(|name| name.contains('/')) {

@@ -1,4 +1,4 @@
-//! `watch`: changes as they happen, until somebody ends it.
+//! `watch`: streams changes until interrupted.
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::{WatchEvent, WatchOptions};
@@ -14,7 +14,7 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{DIM, GOOD, WAITING};
 use crate::text::{excerpt, sanitize};
 
-/// Of what.
+/// Arguments of `watch`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Watch {
     /// The namespace to watch, with its descendants. Default: the only `ConfigNamespace`.
@@ -25,7 +25,7 @@ pub(crate) struct Watch {
     values: bool,
 }
 
-/// Prints one line for each change; with -o json or yaml one JSON object a line.
+/// Prints one line per change. With `-o json` or `-o yaml`, each line is a JSON object.
 pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;

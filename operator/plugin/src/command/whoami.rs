@@ -1,4 +1,4 @@
-//! `whoami`: the caller as the nodes know them.
+//! `whoami`: shows the caller's identity and roles as the nodes see them.
 
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
@@ -9,12 +9,12 @@ use crate::request::format_fields;
 use crate::table::Table;
 use crate::text::sanitize;
 
-/// Prints subject, kind and roles; with -o json or yaml the node's answer.
+/// Prints subject, kind and roles, or with `-o json` or `-o yaml` the node's response.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     show(&connection.options, &NodeConnection::connect(connection, None).await?).await
 }
 
-/// The same with these nodes.
+/// Prints the caller's identity according to `nodes`. Also used in direct mode.
 pub(super) async fn show(options: &Options, nodes: &NodeConnection) -> Result<(), Failure> {
     let caller = nodes.whoami().await?;
     options.output.print(&caller, || render(&caller))

@@ -1,4 +1,4 @@
-//! `withdraw`: the requester takes their request back.
+//! `withdraw`: lets the requester cancel an open request.
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_crds::PublishRequest;
@@ -14,7 +14,7 @@ use crate::request::requester;
 use crate::user::KubernetesUser;
 use crate::{candidates, select};
 
-/// Which request.
+/// Arguments of `withdraw`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Withdraw {
     /// Name of the publish request. Default: your only open one.
@@ -25,7 +25,6 @@ pub(crate) struct Withdraw {
 }
 
 impl Withdraw {
-    /// The same for the nodes alone.
     pub(super) fn to_input(&self) -> DecisionInput<'_> {
         DecisionInput {
             decision: Decision::Withdraw,
@@ -37,7 +36,7 @@ impl Withdraw {
     }
 }
 
-/// Whatever its content is, it is the caller's own.
+/// Withdraws without showing the diff or prompting, because the request is the caller's own.
 pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), Failure> {
     let is_own = |request: &PublishRequest, user: &KubernetesUser| requester(request) == user.name;
     let object = select::open_request(connection, args.name.as_deref(), ("of yours is open", is_own)).await?;
@@ -50,7 +49,7 @@ pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), 
     submit_decision(connection, &object, Decision::Withdraw, &digest, &args.remark).await
 }
 
-/// Deletes a request that the cluster has not taken. If it does so meanwhile, this withdraws it.
+/// Deletes a request that the cluster has not accepted. If it is accepted meanwhile, the deletion withdraws it.
 pub(super) async fn delete(connection: &Connection, object: &PublishRequest) -> Result<(), Failure> {
     let params = DeleteParams::default().preconditions(Preconditions {
         uid: object.uid(),

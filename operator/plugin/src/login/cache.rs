@@ -11,12 +11,12 @@ use tempfile::NamedTempFile;
 
 /// The cache entry of one API server, user and cluster.
 pub(super) struct Cache {
-    /// None without a home directory.
+    /// `None` if there is no home directory.
     file: Option<PathBuf>,
 }
 
 impl Cache {
-    /// The entry `key` in kubectl's cache directory.
+    /// Locates entry `key` in kubectl's cache directory.
     pub(super) fn new(key: Digest) -> Self {
         let configured = std::env::var_os("KUBECACHEDIR").filter(|directory| !directory.is_empty());
         let directory = configured
@@ -40,7 +40,7 @@ impl Cache {
     }
 }
 
-/// A file that someone else could have read or planted is ignored.
+/// Reads a fresh login. Ignores a file that another user could have read or planted.
 fn read(path: &Path) -> Option<Login> {
     let file = File::open(path).ok()?;
     let metadata = file.metadata().ok()?;

@@ -1,4 +1,4 @@
-//! On-demand backups, and the conditions `BackupSucceeded` and `BackupsPruned`.
+//! Starts on-demand backups, and computes the conditions `BackupSucceeded` and `BackupsPruned`.
 
 use std::time::Duration;
 
@@ -13,18 +13,18 @@ use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
 const BACKUP_SUCCEEDED: &str = "BackupSucceeded";
-/// A backup takes a while, and one may fail and be taken again.
+/// How overdue a scheduled backup may be before it is reported. Allows for a slow backup, or a retry.
 const OVERDUE_TOLERANCE: Duration = Duration::from_hours(1);
 
-/// Annotation of a cluster: a time, and there is to be a backup that is not older.
+/// Annotation that requests an on-demand backup. Its value is a time; a backup at least that recent satisfies it.
 const BACKUP_AFTER_ANNOTATION: &str = "confman.io/backup-after";
-/// Nodes forget what they know of backups when they restart: somebody who asked long ago has what they wanted.
+/// Older requests are ignored: nodes forget their backups on restart, which would otherwise trigger another one.
 const BACKUP_REQUEST_TTL: Duration = Duration::from_hours(1);
 
-/// Clocks differ: one that was taken so short a time ago may be newer than it says, and is not followed by another yet.
+/// Tolerance for clock skew: a backup this recent may be newer than its timestamp says, so no other is started yet.
 const MIN_BACKUP_INTERVAL: Duration = Duration::from_mins(2);
 
-/// Lets the leader take a backup if somebody wants one now. The condition tells how it ended.
+/// Asks the leader to start a backup if the annotation requests one. `BackupSucceeded` later reports the result.
 pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
     let now = Timestamp::from_millis(crate::runtime::conditions::now().0.as_millisecond());
     if !is_backup_requested(&observed.cluster, &observed.node_statuses, now) {
@@ -53,7 +53,7 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
     }
 }
 
-/// Whether the annotation asks for a newer backup than there is. One that failed since is an answer, too.
+/// Whether the annotation requests a backup newer than the latest attempt. A failed attempt also satisfies the request.
 fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>], now: Timestamp) -> bool {
     let after = cluster
         .annotations()
@@ -69,7 +69,7 @@ fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>]
     since(after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.flatten().any(satisfies_request)
 }
 
-/// Whether backups are taken as the spec wants; none where it wants none.
+/// Returns the `BackupSucceeded` condition, or `None` if the spec configures no backups.
 pub(super) fn succeeded_condition(
     cluster: &ConfmanCluster,
     statuses: &[Option<NodeStatus>],
@@ -120,7 +120,7 @@ pub(super) fn succeeded_condition(
     condition("True", "Taken", format!("the newest backup is of {newest}"))
 }
 
-/// Whether a backup that is requested for `after` is due. The clock of whoever set it may be a little ahead.
+/// Whether a backup request for the time `after` is still open. The requester's clock may be slightly ahead.
 fn is_pending(after: Timestamp, now: Timestamp) -> bool {
     let apart = Duration::from_millis(now.as_millis().abs_diff(after.as_millis()));
     apart
@@ -131,12 +131,13 @@ fn is_pending(after: Timestamp, now: Timestamp) -> bool {
         }
 }
 
-/// `BackupsPruned=False` while old backups cannot be deleted. It is never true: nodes of 0.1.0 do not report pruning.
+/// Returns `BackupsPruned=False` while old backups cannot be deleted. Never `True`, as 0.1.0 nodes do not report
+/// pruning.
 pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<ConditionSpec> {
     let reported = || statuses.iter().flatten().map(|status| &status.backup);
     let failures = reported().filter_map(|backup| backup.prune_failed.as_ref());
     let failed = failures.max_by_key(|failed| failed.at)?;
-    // A former leader keeps its failure after another node has taken a backup and pruned.
+    // A former leader still reports its failure after another node has taken a backup and pruned.
     let is_latest = reported().all(|backup| backup.last_at <= Some(failed.at));
     let message = format!("{}; pruning is tried again with the next backup", failed.error);
     is_latest.then(|| ConditionSpec::new("BackupsPruned", "False", "PruningFailed", message))

@@ -1,4 +1,4 @@
-//! Does what the plan says, in order. Each step may be done again.
+//! The execute step: performs the plan's steps in order. Every step is idempotent.
 
 mod change;
 
@@ -26,11 +26,11 @@ use crate::runtime::context::Context;
 use crate::secret;
 use crate::uid_map::Forget as _;
 
-/// Entry of the CA's Secret: its key.
+/// Entry of the CA Secret that holds the private key.
 const CA_KEY_ENTRY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
 
-/// Does it.
+/// Runs the steps of `plan` in order, stopping at the first error.
 pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<ExecutionResult, Error> {
     let mut result = ExecutionResult::default();
     let secrets = ClusterSecrets::new(observed, context);
@@ -88,7 +88,7 @@ async fn bootstrap(
     Ok(())
 }
 
-/// A refusal is no reason to stop: the next reconcile tries again.
+/// A rejection is only logged; the next reconcile retries.
 async fn retire_stamp_key(
     order: &Signed<KeyRetirementStatement>,
     observed: &Observed,
@@ -108,7 +108,7 @@ async fn retire_stamp_key(
     Ok(())
 }
 
-/// A refusal is no reason to stop: there is time, and the status tells when it runs out.
+/// A rejection is only logged: keys are registered well ahead, and a condition warns before the last one expires.
 async fn register_stamp_key(
     key: &Signed<StampKeyStatement>,
     observed: &Observed,
@@ -127,7 +127,7 @@ async fn register_stamp_key(
     Ok(())
 }
 
-/// The Secrets of one cluster.
+/// Creates and updates the operator-managed Secrets of one cluster.
 struct ClusterSecrets {
     api: Api<Secret>,
     names: ClusterNames,
@@ -156,7 +156,7 @@ impl ClusterSecrets {
             (CA_ENTRY.to_owned(), authority.certificate_pem().to_owned()),
             (CA_KEY_ENTRY.to_owned(), authority.key_pem()),
         ];
-        // Made by another operator meanwhile: that one holds.
+        // If another replica created the Secret meanwhile, its CA is kept.
         self.create_if_absent(self.build_secret(self.names.authority_secret(), data))
             .await
     }
@@ -215,7 +215,7 @@ impl ClusterSecrets {
         change::ignore_already_deleted(self.api.delete(&name, &DeleteParams::default()).await.map(drop))
     }
 
-    /// Writes down with the CA that the cluster goes on under the id `next`, made of what is left.
+    /// Records on the CA Secret that the cluster is recovered from a surviving volume and continues with the ID `next`.
     async fn record_recovery(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
         let annotations = json!({CLUSTER_ID_ANNOTATION: next, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
@@ -226,7 +226,7 @@ impl ClusterSecrets {
             .map_err(Error::kubernetes("record the cluster's settings"))
     }
 
-    /// A Secret with leaves, which are made again in time.
+    /// Builds a Secret for leaf certificates, annotated with their renewal time.
     fn certificate_secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
         let mut secret = self.build_secret(name, data);
         secret
@@ -276,7 +276,7 @@ impl ClusterSecrets {
     }
 }
 
-/// Takes the label off, or says that the object stays. Nothing else has to wait for that: it is tried again with the next look.
+/// Patches an ownerless Secret or claim so that Argo CD does not prune it. A failure is logged and retried next time.
 pub(crate) async fn protect_from_pruning(tracked: &PrunableObject, names: &ClusterNames, context: &Context) {
     let params = PatchParams::apply(FIELD_MANAGER);
     let patch = Patch::Merge(protection_patch(tracked));

@@ -1,4 +1,5 @@
-//! What governs the cluster as a whole: relays what admins of `/` have written into the object, and says what came of it.
+//! Relays cluster-wide governance (`rootAdmins`, `identity`, `delegations`) and its reviews from the `ConfmanCluster`
+//! to the nodes, and reports the result in conditions and Events.
 
 use std::collections::BTreeSet;
 
@@ -25,47 +26,48 @@ use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::signing::StampSigner;
 
-/// Type of the condition while others have to agree.
+/// Condition type: a governance change is waiting for approval or for its signature.
 pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
-/// Type of the condition where the cluster is governed by other words than those of the object.
+/// Condition type: the governance in effect differs from the spec.
 pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
 
-/// Reason why the nodes do not count a stamp that is not the last word.
+/// Rejection reason for a stamp that a later governance change has superseded.
 const STALE_STAMP: &str = "StaleGovernanceStamp";
 
-/// What is to be done.
+/// The action to take, from comparing the spec with the governance in effect.
 #[derive(Clone, Debug, PartialEq)]
 enum Plan {
-    /// What the spec says is in force.
+    /// The spec is already in effect, or is invalid.
     NoChange,
-    /// It is not, and nobody has asked for it since: the names of the fields that differ.
+    /// These fields differ from the spec, and there is no new stamp to submit.
     Drifted(String),
-    /// It needs a cluster version that the nodes do not have yet.
+    /// The spec needs a higher cluster version than the nodes have.
     NeedsNewerVersion(Rejection),
-    /// Somebody has asked for it.
+    /// The spec has a new stamp, and is submitted with this command.
     Submit(Box<GovernCluster>),
 }
 
-/// What came of it.
+/// The result of relaying governance in one reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct GovernanceResult {
     live: ClusterGovernanceStatus,
     refused_reviews: Vec<RefusedReview>,
-    /// Who has agreed to what waited, as the nodes have verified.
+    /// The approvers of the pending change, as verified by the nodes.
     approvers: BTreeSet<Principal>,
-    /// Why what the spec asks for does not count: reason and message.
+    /// Reason and message if the spec's governance was rejected.
     pub(super) rejection: Option<(String, String)>,
-    /// Fields that differ though nobody has asked for them.
+    /// Fields whose live value was changed outside this object.
     drifted_fields: Option<String>,
-    /// Why a stamp waits for its signature: reason and message.
+    /// Reason and message if admission could not sign a stamp yet.
     signing_failure: Option<(&'static str, String)>,
 }
 
-/// Asks for what the spec says, if it is stamped and not in force, and relays reviews; none where the cluster could not be asked.
+/// Submits the spec's governance if it is newly stamped, and relays reviews. Returns `None` if the cluster is
+/// unavailable or admission is not enforced.
 pub(super) async fn reconcile_governance(observed: &Observed, context: &Context) -> Option<GovernanceResult> {
     let is_deleting = observed.cluster.metadata.deletion_timestamp.is_some();
     let is_reachable = observed.is_bootstrapped() && has_quorum(&observed.node_statuses) && !is_deleting;
-    // Without the guards nobody knows whose words they are.
+    // Without the admission policies, a stamp proves nothing about its author.
     if !is_reachable || context.guards.violation().is_some() {
         return None;
     }
@@ -105,7 +107,7 @@ async fn read_live_governance(client: &OperatorClient) -> Result<ClusterGovernan
     live.map_err(Error::node("read the cluster's governance"))
 }
 
-/// Sends the spec and the reviews, and notes in `governed` what came of them.
+/// Submits the spec and the reviews to the nodes, and records the outcome in `result`.
 async fn relay_spec_and_reviews(
     cluster: &ConfmanCluster,
     client: &OperatorClient,
@@ -150,7 +152,7 @@ async fn relay_spec_and_reviews(
     Ok(())
 }
 
-/// Who agrees to what is `pending`, after the nodes were given all `reviews` and have refused some.
+/// Returns who approves `pending` after all `reviews` were relayed, leaving out the rejected ones.
 fn collect_approvers(
     pending: &PendingGovernance,
     reviews: &[Review],
@@ -166,7 +168,7 @@ fn reviews(cluster: &ConfmanCluster) -> &[Review] {
 }
 
 fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
-    // A spec that cannot be understood stalls the cluster as a whole.
+    // An invalid spec is already reported as a stall by the cluster's plan.
     let Ok(governance) = translate::cluster_governance(&cluster.spec) else {
         return Plan::NoChange;
     };
@@ -183,7 +185,7 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     }
 }
 
-/// What is in force, where the spec says something else.
+/// Lists the fields in which `desired` differs from the `live` governance, for a condition message.
 fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
     let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
@@ -200,9 +202,9 @@ fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> St
 }
 
 impl GovernanceResult {
-    /// Keeps why the nodes refuse `command`.
+    /// Records that the nodes rejected `command`.
     fn record_rejection(&mut self, command: &GovernCluster, reason: String, message: String) {
-        // Words that follow the stamp in force are old only because others have spoken since.
+        // A stamp that follows the active one can be stale only because governance was changed elsewhere since.
         let changed_elsewhere = reason == STALE_STAMP && command.stamp.statement.previous == self.live.governance_stamp;
         if changed_elsewhere {
             self.drifted_fields = Some(differing_fields(&command.governance, &self.live.governance));
@@ -211,7 +213,7 @@ impl GovernanceResult {
         }
     }
 
-    /// Writes it into `status`.
+    /// Writes the pending change, the stamp digests, the cluster version and the rejected reviews into `status`.
     pub(super) fn apply_to_status(&self, cluster: &ConfmanCluster, status: &mut ConfmanClusterStatus) {
         let pending = self.live.pending.as_ref();
         let relayed = if self.signing_failure.is_none() {
@@ -228,7 +230,8 @@ impl GovernanceResult {
         }
     }
 
-    /// What the status of `cluster` does not say yet: who asks for looser governance, and whose words have come into force.
+    /// Returns Events for what the stored status does not show yet: a newly pending loosening, or a change that took
+    /// effect.
     pub(super) fn new_events(&self, cluster: &ConfmanCluster) -> Vec<EventSpec> {
         let old = cluster.status.clone().unwrap_or_default();
         let reported_digest = old.governance.map(|before| before.digest);
@@ -269,13 +272,12 @@ impl GovernanceResult {
         pending.into_iter().chain(applied).collect()
     }
 
-    /// Its conditions.
+    /// Returns the `IdentityRules` condition, and `GovernancePending` or `GovernanceDiffers` if one applies.
     pub(super) fn conditions(&self, cluster: &ConfmanCluster) -> impl Iterator<Item = ConditionSpec> {
         let rules = identity::condition(cluster, &self.live);
         self.pending_or_differs_condition(cluster).into_iter().chain([rules])
     }
 
-    /// What somebody should know about it.
     fn pending_or_differs_condition(&self, cluster: &ConfmanCluster) -> Option<ConditionSpec> {
         if let Some((reason, message)) = &self.signing_failure {
             return Some(ConditionSpec::new(GOVERNANCE_PENDING, "True", reason, message.clone()));
@@ -310,7 +312,6 @@ impl GovernanceResult {
     }
 }
 
-/// The stamp of whoever has written what governs the cluster.
 fn stored_stamp(cluster: &ConfmanCluster) -> Option<Signed<GovernanceStatement>> {
     translate::mac::governance_stamp(cluster.annotations())
 }

@@ -1,4 +1,4 @@
-//! The `IdentityRules` condition: whether four-eyes approval holds for the logins of this cluster.
+//! The `IdentityRules` condition: whether the cluster's identity rules ensure that approvals come from a second person.
 
 use confman_api::internal::ClusterGovernanceStatus;
 use confman_crds::ConfmanCluster;
@@ -7,10 +7,9 @@ use kube::ResourceExt as _;
 
 use crate::runtime::conditions::ConditionSpec;
 
-/// Type of the condition.
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 
-/// The condition for the rules in force.
+/// Returns the `IdentityRules` condition for the governance in effect.
 pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
     let Some(preset) = live.governance.identity.preset else {
         let first = if live.cluster_version < 2 {
@@ -37,7 +36,8 @@ pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus
     }
 }
 
-/// Why a new cluster on EKS is not bootstrapped yet, if it has no preset. Under the default one, nobody there could approve a fix.
+/// Returns the message that blocks a bootstrap on EKS if the spec has no identity preset. With the default preset,
+/// nobody on EKS could approve a fix.
 pub(super) fn missing_preset_message(cluster: &ConfmanCluster) -> Option<String> {
     let preset = cluster.spec.identity.as_ref().and_then(|identity| identity.preset);
     preset.is_none().then(|| {

@@ -9,7 +9,7 @@ use kube::ResourceExt as _;
 
 use super::resources::settings;
 
-/// `cluster` with `spec.image` set: its own, else the one in use, else `default`.
+/// Returns `cluster` with `spec.image` filled in: its own value, else the image in use, else `default`.
 pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, default: &str) -> ConfmanCluster {
     let mut resolved = cluster.clone();
     if resolved.spec.image.is_empty() {
@@ -20,7 +20,7 @@ pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, defau
     resolved
 }
 
-/// Value of `status.image` for a `resolved` cluster. It changes only once the StatefulSet has the new image.
+/// Returns the `status.image` of a `resolved` cluster. It changes only once the `StatefulSet` has the new image.
 pub(super) fn status_image(resolved: &ConfmanCluster, set: Option<&StatefulSet>) -> Option<String> {
     if set.is_some_and(|set| settings::template_matches_spec(&resolved.spec, set)) {
         return Some(resolved.spec.image.clone());
@@ -32,7 +32,7 @@ fn recorded_image(cluster: &ConfmanCluster) -> Option<String> {
     cluster.status.as_ref()?.image.clone()
 }
 
-/// Image in the pod template, if the StatefulSet belongs to `cluster`.
+/// Returns the image in the pod template, if `cluster` owns the `StatefulSet`.
 fn deployed_image(cluster: &ConfmanCluster, set: &StatefulSet) -> Option<String> {
     let uid = cluster.uid()?;
     set.owner_references().iter().find(|owner| owner.uid == uid)?;
@@ -55,7 +55,7 @@ mod tests {
         serde_json::from_value(object).expect("a cluster")
     }
 
-    /// The StatefulSet that the cluster with the UID `owner` gets for `image`.
+    /// Builds a `StatefulSet` that runs `image` and is owned by the UID `owner`.
     fn stateful_set(image: &str, owner: &str) -> StatefulSet {
         let digest = settings::digest(&cluster(Some(image), None).spec);
         let owner =

@@ -4,17 +4,17 @@ use confman_api::internal::{MemberRole, MemberStatus, NodeStatus};
 
 use super::model::Observed;
 
-/// A member that lacks at most this many entries has caught up; under load it never lacks none.
+/// A member within this many log entries of the leader counts as caught up; under load the lag never reaches zero.
 const MAX_REPLICATION_LAG: u64 = 1000;
 
-/// The members as a leader sees them that most of them follow. Nothing is changed without one.
+/// The membership as reported by a leader that a quorum follows. Membership changes and rolling updates require one.
 pub(crate) struct Membership<'a> {
     leader: &'a NodeStatus,
     observed: &'a Observed,
 }
 
 impl<'a> Membership<'a> {
-    /// None while no majority of the voters follows a leader that answers.
+    /// Returns `None` unless a reachable leader is followed by a majority of the voters.
     pub(crate) fn from_observed(observed: &'a Observed) -> Option<Self> {
         let statuses = observed.node_statuses.iter().flatten();
         let leaders = statuses.filter(|status| status.role == MemberRole::Leader);
@@ -22,25 +22,22 @@ impl<'a> Membership<'a> {
         quorum_follows(&observed.node_statuses, leader, &leader.node_id).then_some(Self { leader, observed })
     }
 
-    /// The member in the pod `ordinal`.
     pub(crate) fn member_at(&self, ordinal: usize) -> Option<&'a MemberStatus> {
         let address = &self.observed.nodes.get(ordinal)?.peer_address;
         self.leader.members.iter().find(|member| member.address == *address)
     }
 
-    /// Whether the pod `ordinal` holds a voter.
     pub(crate) fn is_voter(&self, ordinal: usize) -> bool {
         self.member_at(ordinal)
             .is_some_and(|member| member.role != MemberRole::Learner)
     }
 
-    /// Whether the leader is in the pod `ordinal`.
     pub(crate) fn is_leader(&self, ordinal: usize) -> bool {
         self.member_at(ordinal)
             .is_some_and(|member| member.node_id == self.leader.node_id)
     }
 
-    /// Whether the node in the pod `ordinal` follows the leader and has what it has.
+    /// Whether the node in the pod `ordinal` follows the leader and has caught up with its log.
     pub(crate) fn is_healthy(&self, ordinal: usize) -> bool {
         let status = self.observed.node_statuses.get(ordinal).and_then(Option::as_ref);
         let (Some(member), Some(status)) = (self.member_at(ordinal), status) else {
@@ -54,22 +51,22 @@ impl<'a> Membership<'a> {
         follows && lag <= MAX_REPLICATION_LAG
     }
 
-    /// Where the operator reaches the leader.
+    /// Returns the URL of the leader's internal API.
     pub(crate) fn leader_url(&self) -> Option<&'a str> {
         let is_leader = |ordinal: &usize| self.is_leader(*ordinal);
         let ordinal = (0..self.observed.nodes.len()).find(is_leader)?;
         Some(&self.observed.nodes[ordinal].courier_url)
     }
 
-    /// Whether nobody is on the way in or out.
+    /// Whether no member is joining or leaving, and the cluster is not waiting to grow to three members.
     pub(crate) fn is_stable(&self) -> bool {
         let mut surplus = desired_members(self.observed)..self.observed.nodes.len();
-        // One or two voters can spare nobody, and three soon will.
+        // With one or two voters a restart loses quorum, so wait for the third to join.
         let is_too_small = self.leader.members.len() < desired_members(self.observed).min(3);
         !is_too_small && self.learner().is_none() && surplus.all(|ordinal| self.member_at(ordinal).is_none())
     }
 
-    /// Whether one of them may lose its volume: at least three are wanted, and each votes, follows and has everything.
+    /// Whether a volume can be discarded safely: at least three replicas are desired, and all are healthy voters.
     pub(crate) fn can_lose_one_volume(&self) -> bool {
         let desired = desired_members(self.observed);
         desired > 2 && (0..desired).all(|ordinal| self.is_voter(ordinal) && self.is_healthy(ordinal))
@@ -92,7 +89,7 @@ pub(crate) fn voters(status: &NodeStatus) -> impl Iterator<Item = &MemberStatus>
     members.filter(|member| member.role != MemberRole::Learner)
 }
 
-/// Whether most of the voters that `best` names say that `leader` leads.
+/// Whether a majority of the voters in `view` report `leader` as their leader.
 fn quorum_follows(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &str) -> bool {
     let follows_leader = |member: &&MemberStatus| {
         let mut reports = statuses.iter().flatten();
@@ -101,7 +98,7 @@ fn quorum_follows(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &s
     voters(view).filter(follows_leader).count() * 2 > voters(view).count()
 }
 
-/// Whether a majority of the voters follows one leader, which need not answer the operator.
+/// Whether a majority of the voters follows one leader. That leader need not be reachable by the operator.
 pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
     let Some(best) = most_current_status(statuses) else {
         return false;
@@ -111,7 +108,7 @@ pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
         .is_some_and(|leader| quorum_follows(statuses, best, leader))
 }
 
-/// The node that knows most about the others.
+/// Returns the member status with the most recent view: highest term, then the leader, then most entries applied.
 pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&NodeStatus> {
     let recency = |status: &&NodeStatus| {
         let is_leader = status.role == MemberRole::Leader;
@@ -122,7 +119,7 @@ pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&No
             status.last_applied_index,
         )
     };
-    // What a removed member remembers says nothing.
+    // Ignore removed members, whose view is stale.
     let is_member = |status: &&NodeStatus| status.members.iter().any(|member| member.node_id == status.node_id);
     statuses.iter().flatten().filter(is_member).max_by_key(recency)
 }
@@ -132,7 +129,7 @@ pub(crate) fn desired_members(observed: &Observed) -> usize {
     replicas.min(observed.nodes.len())
 }
 
-/// How many pods there have to be: as many as are wanted, and those whose nodes are still members.
+/// Returns the replicas of the `StatefulSet`: `spec.replicas`, or more while surplus pods are still members.
 pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
     let desired = desired_members(observed);
     if !observed.is_bootstrapped() && observed.recovery.is_none() {
@@ -143,7 +140,7 @@ pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
             .rev()
             .find(|ordinal| members.member_at(*ordinal).is_some())
             .map_or(desired, |last| desired.max(last + 1)),
-        // Nobody knows who is a member: none goes.
+        // Membership is unknown, so do not scale down.
         None => desired.max(observed.nodes.len()),
     };
     i32::try_from(needed).unwrap_or(observed.cluster.spec.replicas)

@@ -1,4 +1,4 @@
-//! Types shared by the reconcile steps: the observed state, the plan and its outcome.
+//! Types that the cluster controller's steps share: the observed state, the plan and the result of executing it.
 
 use std::time::Duration;
 
@@ -14,88 +14,85 @@ use crate::node_client::clients::NodeAddress;
 use crate::runtime::context::EventSpec;
 use crate::runtime::service_accounts::TokenIssuer;
 
-/// Annotation of our Secrets: the cluster that they were made for.
+/// Annotation on the operator's Secrets with the ID of the cluster that they belong to.
 pub(crate) const CLUSTER_ID_ANNOTATION: &str = "confman.io/cluster-id";
-/// Entry of the Secret with the token.
+/// Entry of the bootstrap Secret that holds the single-use token.
 pub(crate) const TOKEN_ENTRY: &str = "token";
-/// Entry of the same Secret: a JSON list of the stamp keys that a cluster from a backup is to believe.
+/// Entry of the bootstrap Secret with a JSON list of the stamp keys that a restored cluster must trust.
 pub(crate) const STAMP_KEYS_ENTRY: &str = "stamp-keys.json";
 
-/// Annotation of the Secret with the CA: the cluster that this one was made of.
+/// Annotation on the CA Secret after a quorum recovery: the ID of the cluster that lost quorum.
 pub(crate) const LOST_CLUSTER_ID_ANNOTATION: &str = "confman.io/lost-cluster-id";
-/// Annotation of the Secret with the CA: the pod whose volume it was made of.
+/// Annotation on the CA Secret after a quorum recovery: the pod whose volume the cluster was recovered from.
 pub(crate) const RECOVERED_FROM_ANNOTATION: &str = "confman.io/recovered-from";
 
-/// A pod that is replaced, or whose node restarts, is silent for less.
+/// How long a node may be unreachable before that is treated as a problem. A restart or pod replacement takes less.
 pub(crate) const UNREACHABLE_GRACE_PERIOD: Duration = Duration::from_secs(10);
-/// So long a machine may be away that alone has a volume, where the spec does not say; one that is repaired or set up anew comes
-/// back within it.
+/// Default of `spec.volumes.lostAfterSeconds`: long enough for a machine with a local volume to be repaired or rebuilt.
 const DEFAULT_VOLUME_LOSS_TIMEOUT: Duration = Duration::from_mins(10);
 
-/// Everything that a plan is made from.
+/// The input of the planner: the state of one cluster in Kubernetes and on its nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
-    /// The object, with `spec.image` resolved, and with the `spec.tls` of its pods while a new one is deferred.
+    /// The `ConfmanCluster`, with `spec.image` resolved. While a TLS change is deferred, `spec.tls` is that of the
+    /// pods.
     pub cluster: ConfmanCluster,
-    /// Id of the cluster in its log.
+    /// The cluster ID, as recorded in the Raft log.
     pub id: String,
-    /// Of what it was made, if of another one.
+    /// Set if this cluster was recovered from one that lost quorum.
     pub recovery: Option<Recovery>,
-    /// Where the nodes are, in ordinal order.
+    /// The addresses of the nodes, by pod ordinal.
     pub nodes: Vec<NodeAddress>,
-    /// The CA.
     pub ca_secret: SecretState,
-    /// The nodes' certificate.
     pub node_certificates: SecretState,
-    /// The courier's certificate.
+    /// State of the Secret with the operator's client certificate.
     pub client_certificate: SecretState,
-    /// Secrets that could be taken for a part of an Application.
+    /// Ownerless Secrets with a label that would make Argo CD prune them.
     pub prunable_secrets: Vec<PrunableObject>,
-    /// The one-use token.
+    /// The single-use bootstrap token, while its Secret exists.
     pub bootstrap_token: Option<String>,
-    /// The other objects of the cluster, if they are to be applied.
+    /// The desired child resources other than Secrets, or `None` if they need not be applied in this reconcile.
     pub resources_to_apply: Option<Vec<DynamicObject>>,
-    /// Objects of somebody else under the names that the cluster needs, as kind and name.
+    /// Objects that the cluster does not own but whose names it needs, each as `Kind name`.
     pub name_conflicts: Vec<String>,
-    /// The first stamp key, or why there is none. Not asked once the cluster exists.
+    /// The stamp key to bootstrap with, or why it cannot be read. `None` once the cluster is bootstrapped.
     pub stamp_key: Option<Result<StampKey, String>>,
-    /// When the last stamp key of the cluster ends; none where the cluster cannot be asked.
+    /// When the cluster's newest stamp key expires; `None` if the nodes could not be queried.
     pub stamp_keys_expiry: Option<Timestamp>,
-    /// Stamp keys that admission has made since, as the keys before vouch for them.
+    /// Vouchers for admission's new stamp keys that the cluster has not registered yet.
     pub new_stamp_keys: Vec<Signed<StampKeyStatement>>,
-    /// Orders to retire keys that the cluster still accepts.
+    /// Signed orders to retire keys that the cluster still accepts.
     pub stamp_keys_to_retire: Vec<Signed<KeyRetirementStatement>>,
-    /// Whether policies and webhook are in force, or why not; none where nobody watches them.
+    /// Whether admission is enforced, or why not; `None` if that is not checked.
     pub admission: Option<Result<(), String>>,
-    /// Whether the API server is that of Amazon EKS.
+    /// Whether the operator runs on Amazon EKS.
     pub is_eks: bool,
-    /// Secrets that the spec names and nobody has made.
+    /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
-    /// The certificate that clients see.
+    /// State of the certificate that the nodes serve to HTTP clients.
     pub serving_certificate: ServingCertificate,
-    /// A new `spec.tls` that takes effect once its certificate exists, and why it does not yet.
+    /// A new `spec.tls` that is deferred until its certificate exists, and the state of that certificate.
     pub deferred_tls: Option<(Tls, ServingCertificate)>,
-    /// The StatefulSet.
     pub stateful_set: Option<StatefulSet>,
-    /// The pods, in ordinal order.
+    /// The pods, by ordinal.
     pub pods: Vec<Option<ObservedPod>>,
-    /// The claims of their volumes, in ordinal order.
+    /// The volume claims, by pod ordinal.
     pub claims: Vec<Option<ObservedClaim>>,
-    /// For how long nodes have not answered, in ordinal order.
+    /// How long each node has been unreachable, by pod ordinal; `None` if it responds.
     pub unreachable_for: Vec<Option<Duration>>,
-    /// Why they will stay silent, in ordinal order.
+    /// Why each unreachable node cannot come back by itself, if known, by pod ordinal.
     pub losses: Vec<Option<NodeLoss>>,
-    /// What each node says, in ordinal order; none where it does not answer.
+    /// The status that each node reports, by pod ordinal; `None` if it is unreachable.
     pub node_statuses: Vec<Option<NodeStatus>>,
 }
 
 impl Observed {
-    /// UID of the object.
+    /// Returns the UID of the `ConfmanCluster`.
     pub(crate) fn uid(&self) -> String {
         self.cluster.uid().unwrap_or_default()
     }
 
-    /// Whether the cluster exists in its own log.
+    /// Whether the object's status or any node confirms that the cluster has been initialised with this ID.
     pub(crate) fn is_bootstrapped(&self) -> bool {
         let id = &self.id;
         let status = self.cluster.status.as_ref();
@@ -104,14 +101,14 @@ impl Observed {
         recorded == Some(id.as_str()) || self.node_statuses.iter().flatten().any(has_our_id)
     }
 
-    /// Names of the pods for whose answer, or lack of one, `is_meant` holds.
+    /// Returns the names of the pods whose node status (`None` if unreachable) satisfies `predicate`.
     pub(crate) fn pods_where(&self, predicate: impl Fn(Option<&NodeStatus>) -> bool) -> Vec<&str> {
         let nodes = self.nodes.iter().zip(&self.node_statuses);
         let matching = nodes.filter(|(_, status)| predicate(status.as_ref()));
         matching.map(|(node, _)| node.pod.as_str()).collect()
     }
 
-    /// Of what the cluster was made, and the peer address of the node whose volume that is.
+    /// Returns the quorum recovery, if any, and the peer address of the node whose volume it starts from.
     pub(crate) fn recovery_source(&self) -> Option<(&Recovery, &str)> {
         let recovery = self.recovery.as_ref()?;
         let node = self.nodes.iter().find(|node| node.pod == recovery.pod)?;
@@ -119,137 +116,128 @@ impl Observed {
     }
 }
 
-/// A Secret of ours.
+/// The state of a Secret in which the operator keeps the CA or certificates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SecretState {
-    /// It does not exist.
     Missing,
-    /// Made for this cluster.
+    /// Belongs to this cluster and needs no change.
     Current,
-    /// Made for this cluster, and to be made again: it ends soon, or a node has joined.
+    /// Belongs to this cluster and must be reissued: it expires soon, or the nodes, hosts or cluster ID changed.
     RenewalDue,
-    /// Made for this cluster, with another CA than the one that is there.
+    /// Belongs to this cluster, but was issued by a different CA than the current one.
     WrongCa,
-    /// Made for the cluster with this id.
+    /// Belongs to another cluster, with this ID.
     OtherCluster(String),
-    /// It does not say for which cluster it was made, so it is somebody else's.
+    /// Has no cluster ID annotation, so the operator did not create it.
     Unmanaged,
 }
 
-/// What clients of a cluster see.
+/// The state of the TLS certificate for a cluster's HTTP port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ServingCertificate {
-    /// Plain HTTP.
+    /// TLS is off; the nodes serve plain HTTP.
     Disabled,
-    /// A certificate, and the CA that vouches for it where that is not one that everybody knows.
+    /// The certificate exists. Holds its CA in PEM, unless that is a publicly trusted one.
     Available(Option<String>),
-    /// There is no Secret of this name with a certificate yet.
+    /// The Secret with this name does not exist yet, or has no certificate.
     Missing(String),
-    /// cert-manager should issue it, and is not there.
+    /// The spec asks for cert-manager, which is not installed.
     NoCertManager,
 }
 
 impl ServingCertificate {
-    /// Whether a new pod could start.
+    /// Whether a pod could start with this certificate configuration.
     pub(crate) fn is_usable(&self) -> bool {
         matches!(self, Self::Disabled | Self::Available(_))
     }
 }
 
-/// What a Secret is for.
+/// What a user-provided Secret contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SecretPurpose {
-    /// Callers log in by it.
+    /// Hashes of the API keys that clients authenticate with.
     ApiKeys,
-    /// Secret values are sealed by it.
+    /// Encryption keys for secret values.
     EncryptionKeys,
 }
 
-/// A Secret that the spec names and nobody has made.
+/// A Secret that the spec references but that does not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MissingSecret {
-    /// What it is for.
     pub purpose: SecretPurpose,
-    /// Its name.
     pub name: String,
 }
 
-/// An object that could be taken for a part of an Application.
+/// An ownerless object, by name, that Argo CD could mistake for part of an Application and prune.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PrunableObject {
-    /// The Secret of this name.
     Secret(String),
-    /// The claim of this name.
     Claim(String),
 }
 
-/// Of what a cluster was made.
+/// The origin of a cluster that was recovered after quorum loss.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Recovery {
-    /// Id of the lost cluster.
+    /// ID of the cluster that lost quorum.
     pub lost_cluster_id: String,
-    /// Pod whose volume is kept.
+    /// The pod whose volume the new cluster starts from.
     pub pod: String,
 }
 
-/// A pod, as far as replacing it goes.
+/// The fields of a node's pod that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedPod {
-    /// Its UID.
     pub uid: String,
-    /// Digest of the settings that it was made with.
+    /// Digest of the spec that the pod was created from.
     pub settings_digest: Option<String>,
-    /// Id of the cluster that its node is of.
+    /// The cluster ID in the pod's environment.
     pub cluster_id: Option<String>,
-    /// The Kubernetes node that it is on.
+    /// The Kubernetes node that the pod is scheduled on.
     pub kubernetes_node: Option<String>,
-    /// Whether its container runs.
     pub is_running: bool,
-    /// Whether it is being deleted.
     pub is_terminating: bool,
-    /// What keeps it from running.
+    /// Why the pod cannot start, if its status says.
     pub startup_problem: Option<StartupProblem>,
 }
 
-/// What keeps a pod from running.
+/// A reason why a pod does not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StartupProblem {
-    /// In the words of Kubernetes, or with the command that says more.
+    /// The message from Kubernetes, or a hint with the command that gives details.
     pub message: String,
-    /// Whether it stays until somebody changes something.
+    /// Whether waiting will not help, so that a user must act.
     pub is_permanent: bool,
 }
 
-/// The claim of a node's volume.
+/// The fields of a node's `PersistentVolumeClaim` that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedClaim {
-    /// Size that is asked for.
+    /// The requested size, as a Kubernetes quantity.
     pub requested: String,
-    /// Its storage class.
     pub storage_class: Option<String>,
-    /// Size that it has; none before it has a volume.
+    /// The provisioned size; `None` until the claim is bound.
     pub capacity: Option<String>,
-    /// Its volume.
+    /// Name of the bound `PersistentVolume`.
     pub volume: Option<String>,
-    /// Whether its volume was removed.
+    /// Whether the claim's phase is `Lost`, because its volume was deleted.
     pub is_lost: bool,
-    /// Whether it could be taken for a part of an Application.
+    /// Whether Argo CD could prune the claim.
     pub is_prunable: bool,
 }
 
-/// Why a node that is silent will stay so.
+/// Why an unreachable node will not come back by itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NodeLoss {
-    /// There is nothing behind its claim any more.
+    /// The node's volume no longer exists, or its host has been missing for too long.
     VolumeLost,
-    /// The volume is on this machine alone, which Kubernetes does not know at the moment.
+    /// The volume is local to this host, which is currently not a Kubernetes node.
     HostMissing(String),
-    /// This Kubernetes node does not answer, and its pod cannot be made elsewhere while it might.
+    /// This Kubernetes node is not ready, and the pod cannot be rescheduled while it might return.
     HostNotReady(String),
 }
 
 impl NodeLoss {
-    /// What it means for `pod`.
+    /// Describes the loss for a condition message about `pod`.
     pub(crate) fn describe(&self, pod: &str) -> String {
         match self {
             Self::VolumeLost => format!("the volume of {pod} is lost"),
@@ -261,146 +249,123 @@ impl NodeLoss {
     }
 }
 
-/// What the objects depend on beside the spec.
+/// The inputs, besides the spec, from which a cluster's child resources are built.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ResourceInputs<'a> {
-    /// How many pods there have to be.
+    /// Replicas of the `StatefulSet`.
     pub replicas: i32,
-    /// What is asked of new volumes.
+    /// Size and class for the volume claim template.
     pub storage: &'a Storage,
-    /// Kubernetes namespace of the operator, which may call the nodes.
+    /// Kubernetes namespace of the operator, which the `NetworkPolicy` allows to reach the nodes.
     pub operator_namespace: &'a str,
-    /// CA that clients verify nodes with, where not everybody knows it.
+    /// The CA that clients verify the nodes with, unless it is a publicly trusted one.
     pub server_ca: Option<&'a str>,
-    /// Who issues the tokens of service accounts; while nobody says it, what is written down stays.
+    /// The issuer of `ServiceAccount` tokens. If `None`, the existing `ConfigMap` is left unchanged.
     pub token_issuer: Option<&'a TokenIssuer>,
-    /// Id of the cluster in its log.
     pub cluster_id: &'a str,
-    /// Whether Kubernetes chooses users and groups of pods, and refuses others.
+    /// Whether the platform assigns the UIDs and GIDs of pods and rejects others, as `OpenShift` does.
     pub platform_assigns_ids: bool,
-    /// What it was made of after a majority was lost, and the peer address of the node that had it.
+    /// The quorum recovery, if any, and the peer address of the node whose volume it starts from.
     pub recovery_source: Option<(&'a Recovery, &'a str)>,
 }
 
-/// What is to be done.
+/// The output of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
-    /// In this order.
+    /// The steps to execute, in order.
     pub steps: Vec<Step>,
-    /// Where the cluster stands.
     pub phase: ClusterPhase,
 }
 
-/// One thing to do.
+/// One idempotent step of a plan.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
-    /// Make the CA.
     CreateCa,
-    /// Make the certificates of the nodes.
     IssueNodeCertificates,
-    /// Make the certificate of the courier.
+    /// Issue the operator's client certificate.
     IssueClientCertificate,
-    /// Make the one-use token.
     CreateBootstrapToken,
-    /// Let no tool take an object without an owner for its own.
+    /// Patch an ownerless object so that Argo CD does not prune it.
     ProtectFromPruning(PrunableObject),
-    /// Make everything else as it should be.
+    /// Server-side apply these child resources.
     Apply(Vec<DynamicObject>),
-    /// Bootstrap.
+    /// Bootstrap the Raft cluster.
     Initialise(Box<InitialiseRequest>),
-    /// Tell the cluster of a stamp key that one of its own vouches for.
+    /// Register a new stamp key, vouched for by a key that the cluster already trusts.
     RegisterStampKey(Signed<StampKeyStatement>),
     /// Tell the cluster to stop accepting a stamp key.
     RetireStampKey(Signed<KeyRetirementStatement>),
-    /// The token has been used, and that is on record.
+    /// Delete the bootstrap Secret, once the status records that the token was used.
     DeleteBootstrapToken,
-    /// Go on as the cluster with the id `next`, made of what is left of this one.
+    /// Begin a quorum recovery, which creates a new cluster from a surviving volume.
     Recover {
-        /// Of what.
         recovery: Recovery,
-        /// Its id.
+        /// ID of the new cluster.
         next: String,
     },
-    /// Change something in the cluster while it works.
+    /// Change the membership, a pod or a volume.
     Change(Operation),
 }
 
-/// Where the cluster stands, as far as it does not depend on what the steps bring.
+/// The lifecycle phase of a cluster, as the planner sees it before any step has run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ClusterPhase {
-    /// Its object is going away.
+    /// The `ConfmanCluster` is being deleted.
     Deleting,
-    /// Somebody has to change something: reason and message.
+    /// A user must intervene; holds the condition's reason and message.
     Stalled(&'static str, String),
-    /// It comes into being: reason and message.
+    /// The cluster is being bootstrapped, restored or adopted; holds the condition's reason and message.
     Forming(&'static str, String),
-    /// It exists, and something is on its way to what the spec wants: reason and message.
+    /// The cluster is bootstrapped and converging on the spec; holds the condition's reason and message.
     Changing(&'static str, String),
-    /// It is looked at and left alone.
+    /// `spec.paused` is set: status and credentials are kept current, and nothing else is changed.
     Paused,
-    /// It exists.
+    /// The cluster is bootstrapped, and no change is pending.
     Exists,
 }
 
-/// One thing to do in a cluster that works. Each may be done again.
+/// An idempotent change to a cluster's membership, pods or volumes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
-    /// Let the node of a pod join.
+    /// Add the node in `pod` as a learner; it becomes a voter once it has caught up.
     AddMember {
-        /// The pod.
         pod: String,
-        /// Where its peers reach it.
+        /// The node's peer address.
         address: String,
     },
-    /// Let a member leave; the leader hands over first.
-    RemoveMember {
-        /// Its pod.
-        pod: String,
-        /// Its id.
-        node_id: String,
-    },
-    /// Let another node lead than the one in this pod.
-    TransferLeadership {
-        /// The pod.
-        pod: String,
-    },
-    /// Delete a pod: the next one is made with the settings of now.
+    /// Remove a member. If it is the leader, it transfers leadership first.
+    RemoveMember { pod: String, node_id: String },
+    /// Transfer leadership away from the node in `pod`.
+    TransferLeadership { pod: String },
+    /// Delete a pod, so that the `StatefulSet` recreates it from the current template.
     ReplacePod {
-        /// The pod.
         pod: String,
-        /// Its UID: a pod of the same name that came since is left alone.
+        /// Delete precondition, which protects a newer pod of the same name.
         uid: String,
     },
-    /// Delete a pod and its volume, which is lost or holds what is left of a member that was removed.
+    /// Delete a pod and its claim, so that the node restarts with an empty volume.
     RenewVolume {
-        /// The pod.
         pod: String,
-        /// Its UID.
         uid: String,
-        /// The claim of the volume.
+        /// Name of the `PersistentVolumeClaim`.
         claim: String,
-        /// Id on the volume of a removed member; none if the volume is lost.
+        /// The node ID on the volume if it belongs to a removed member, which is re-checked before deleting.
         removed_node_id: Option<String>,
     },
-    /// Ask for a larger volume.
-    GrowVolume {
-        /// The claim.
-        claim: String,
-        /// Its new size.
-        size: String,
-    },
-    /// Delete the `StatefulSet` and nothing else: its claim template cannot be changed, so it is made again around its pods.
+    /// Expand the claim `claim` to `size`.
+    GrowVolume { claim: String, size: String },
+    /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with a new, immutable claim template.
     RecreateStatefulSet,
 }
 
-/// What is on its way.
+/// A change in progress, such as scaling or a rolling update, with its next operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PendingChange {
-    /// To be done now; nothing where it only has to be waited.
+    /// The operations to perform now; empty if the change is waiting.
     pub operations: Vec<Operation>,
-    /// One word for the condition.
+    /// Reason for the `Reconciling` condition.
     pub reason: &'static str,
-    /// How far it is.
+    /// Describes the progress, for the condition's message.
     pub message: String,
 }
 
@@ -418,20 +383,20 @@ impl PendingChange {
     }
 }
 
-/// What came of it.
+/// The result of executing a plan, for the status step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExecutionResult {
-    /// The cluster was bootstrapped now.
+    /// Whether this reconcile bootstrapped the cluster.
     pub initialised: bool,
-    /// Why a node refused something; nothing is lost, it is tried again.
+    /// The error from a node command that failed; the next reconcile retries it.
     pub node_error: Option<String>,
-    /// What goes no further unless somebody changes something: reason and message.
+    /// Reason and message if a step cannot succeed until a user intervenes.
     pub stalled: Option<(&'static str, String)>,
-    /// What to tell about the cluster.
+    /// Events to publish on the `ConfmanCluster`.
     pub events: Vec<EventSpec>,
 }
 
-/// How many pods `set` has to have.
+/// Returns `spec.replicas` of `set`, or 0 if it is unset.
 pub(crate) fn replicas(set: &StatefulSet) -> usize {
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas);
     replicas
@@ -439,7 +404,7 @@ pub(crate) fn replicas(set: &StatefulSet) -> usize {
         .unwrap_or(0)
 }
 
-/// How long a node is silent before a volume counts as lost that only a missing machine has.
+/// Returns how long a node must be unreachable before its local volume on a missing host counts as lost.
 pub(crate) fn volume_loss_timeout(cluster: &ConfmanCluster) -> Duration {
     let seconds = cluster.spec.volumes.unwrap_or_default().lost_after_seconds;
     seconds.map_or(DEFAULT_VOLUME_LOSS_TIMEOUT, |seconds| {

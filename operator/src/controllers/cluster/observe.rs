@@ -1,4 +1,4 @@
-//! What is there: the Secrets, the StatefulSet, the stamp keys, and each node's own view of the cluster.
+//! The observe step: reads a cluster's Secrets, `StatefulSet`, pods, claims and stamp keys, and each node's status.
 
 mod certificate;
 mod node_loss;
@@ -33,10 +33,10 @@ use crate::runtime::service_accounts::TokenIssuer;
 use crate::uid_map::Forget as _;
 use crate::{secret, stamp_keys};
 
-/// A node answers from memory.
+/// Short, because a node serves its status from memory.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Looks.
+/// Collects everything that the planner needs. Unreachable nodes are part of the result, not an error.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
     let names = ClusterNames::for_cluster(cluster);
     let secrets = context.namespaced_api::<Secret>(&names.namespace);
@@ -123,7 +123,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     Ok(observed)
 }
 
-/// Written down with the CA, which is there as long as anything of the cluster.
+/// Returns the cluster ID, preferring the one on the CA Secret, which lasts as long as any part of the cluster.
 fn resolve_cluster_id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> String {
     let original_uid = names::original_uid(cluster);
     let recorded = authority.and_then(|secret| secret.annotations().get(CLUSTER_ID_ANNOTATION));
@@ -131,7 +131,8 @@ fn resolve_cluster_id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> S
     recorded.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
-/// The objects of the cluster as they should be, unless they are as they were applied a moment ago.
+/// Builds the desired child resources. Returns `None` if the same ones were applied recently, or none may be applied
+/// now.
 fn resources_to_apply(
     observed: &Observed,
     token_issuer: Option<&TokenIssuer>,
@@ -153,7 +154,7 @@ fn resources_to_apply(
     let storage = set.and_then(statefulset::template_storage);
     let inputs = ResourceInputs {
         replicas: members::required_pod_count(observed),
-        // The template of claims cannot be changed: where it has to, the StatefulSet is made again.
+        // Keep the existing claim template, which is immutable. Changing it means recreating the `StatefulSet`.
         storage: storage.as_ref().unwrap_or(&cluster.spec.storage),
         operator_namespace: &context.namespace,
         token_issuer,
@@ -166,7 +167,7 @@ fn resources_to_apply(
         },
     };
     let desired = tls::adjust_for_certificate(observed, desired_resources(cluster, &inputs)?);
-    // Without its StatefulSet a cluster loses its pods, and reads end.
+    // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.
     let is_missing = set.is_none()
         && desired
             .iter()
@@ -174,7 +175,7 @@ fn resources_to_apply(
     Ok((is_missing || context.applied.is_due(&observed.uid(), &desired)).then_some(desired))
 }
 
-/// Whose a Secret is; a leaf is outdated when `signer` is another CA than it was signed by.
+/// Classifies `secret` by the cluster that it belongs to, and by whether its CA matches the one in `ca_secret`.
 fn secret_state(secret: Option<&Secret>, ca_secret: Option<&Secret>, original_uid: &str) -> SecretState {
     let Some(secret) = secret else {
         return SecretState::Missing;
@@ -196,7 +197,7 @@ fn conflicting_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
         .collect()
 }
 
-/// Those objects, under the names of what is to be applied, that no controller owner reference makes this cluster's.
+/// Returns the existing objects that have the name of a resource to apply, but are not controlled by this cluster.
 async fn conflicting_resources(observed: &Observed, context: &Context) -> Result<Vec<String>, Error> {
     let mut foreign = Vec::new();
     for object in observed.resources_to_apply.iter().flatten() {
@@ -214,7 +215,8 @@ async fn conflicting_resources(observed: &Observed, context: &Context) -> Result
     Ok(foreign)
 }
 
-/// Asked only of a cluster that is available, and only for as long as a node may take: a status must not wait for it.
+/// Reads the cluster's stamp keys and the pending key updates. Best effort with a short timeout, so that the status is
+/// not delayed.
 async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     let Ok(client) = context.couriers.get(&observed.cluster).await else {
         return;
@@ -238,13 +240,13 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     }
 }
 
-/// Whether the cluster version allows it.
+/// Whether the cluster version supports retiring stamp keys.
 async fn can_retire_keys(client: &OperatorClient) -> bool {
     let response = tokio::time::timeout(STATUS_TIMEOUT, client.governance_status()).await;
     matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::CLUSTER_VERSION)
 }
 
-/// The token of this cluster, not of an earlier one whose Secret is still being collected.
+/// Returns the bootstrap token, unless the Secret belongs to an earlier cluster and awaits garbage collection.
 fn bootstrap_token(secret: &Secret, id: &str) -> Option<String> {
     let owner_id = secret.annotations().get(CLUSTER_ID_ANNOTATION)?;
     secret::text(secret, TOKEN_ENTRY)
@@ -259,10 +261,10 @@ async fn get_stateful_set(names: &ClusterNames, context: &Context) -> Result<Opt
         .map_err(Error::kubernetes("read the StatefulSet"))
 }
 
-/// Asks every node at once. One that does not answer is no error: it may be starting.
+/// Queries all nodes concurrently. An unreachable node yields `None` rather than an error, as it may be starting.
 async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeStatus>>, Error> {
     match observed.client_certificate {
-        // Nodes that run may know an outdated one.
+        // Running nodes may still trust the CA of an outdated certificate.
         SecretState::Current | SecretState::RenewalDue | SecretState::WrongCa => {}
         SecretState::Missing | SecretState::OtherCluster(_) | SecretState::Unmanaged => {
             return Ok(vec![None; observed.nodes.len()]);
@@ -272,7 +274,7 @@ async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<V
     let requests = observed.nodes.iter().map(|node| fetch_node_status(&client, node));
     let statuses: Vec<_> = futures::future::join_all(requests).await;
     if statuses.iter().all(Option::is_none) {
-        // The credential may have been made again.
+        // The client certificate may have been reissued, so rebuild the client next time.
         context.couriers.by_uid.forget(&observed.uid());
     }
     Ok(statuses)

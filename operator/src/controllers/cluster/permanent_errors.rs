@@ -1,4 +1,4 @@
-//! Errors that stay until somebody does something: what a condition says about them.
+//! Maps reconcile errors that only a user can fix to the reason and message of a `Stalled` condition.
 
 use confman_crds::ConfmanCluster;
 
@@ -6,7 +6,7 @@ use crate::error::{Error, NodeClientError, with_causes};
 use crate::names::ClusterNames;
 use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
-/// Reason and message; none for an error that may go by itself.
+/// Returns the reason and message for `error`, or `None` if a retry may resolve it.
 pub(super) fn stall_reason(
     error: &Error,
     cluster: &ConfmanCluster,
@@ -49,7 +49,7 @@ pub(super) fn stall_reason(
 }
 
 fn forbidden_message(detail: &str, cluster: &ConfmanCluster, operator_namespace: &str) -> String {
-    // Quotas say no with the same code; no role helps against them.
+    // An exceeded quota is also a 403, and granting a role would not fix that.
     if !detail.contains(" cannot ") {
         return detail.to_owned();
     }

@@ -1,4 +1,7 @@
-//! From what is there to what is to be done, without doing it.
+//! The plan step: a pure function from the observed state to the steps to execute and the cluster's phase.
+//!
+//! Conditions that stall the cluster are checked first. Otherwise the plan maintains Secrets and child resources, and
+//! then either bootstraps the cluster, continues a quorum recovery, or makes the next change in `change`.
 
 pub(crate) mod change;
 mod node_loss;
@@ -20,7 +23,6 @@ use super::model::{
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::runtime::guards::NOT_ENFORCED;
 
-/// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
     let no_steps = |phase| Plan {
         steps: Vec::new(),
@@ -32,7 +34,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if let Some(other) = other_cluster_secrets_message(observed) {
         return no_steps(ClusterPhase::Stalled("SecretsOfAnotherCluster", other));
     }
-    // Certificates and stamp keys run out, whatever else is in the way.
+    // Certificates and stamp keys expire, so they are renewed even while the cluster is stalled.
     let stamp_keys = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
     let stamp_keys = stamp_keys.chain(observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey));
     let only_renewals = |phase| Plan {
@@ -57,7 +59,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     let mut steps = secret_steps(observed);
     steps.extend(prunable_objects(observed).into_iter().map(Step::ProtectFromPruning));
     steps.extend(stamp_keys);
-    // A node that starts without the token restores nothing.
+    // Wait for the token: a node that starts without it would skip the restore.
     if can_create_pods(observed) {
         steps.extend(observed.resources_to_apply.clone().map(Step::Apply));
     }
@@ -78,7 +80,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     Plan { steps, phase }
 }
 
-/// Refreshes the `ServiceAccount` signing keys of a stalled cluster.
+/// Returns the step that refreshes the `ServiceAccount` issuer's keys, which a stalled cluster needs too.
 fn refresh_token_issuer(observed: &Observed) -> Option<Step> {
     let name = ClusterNames::for_cluster(&observed.cluster).service_accounts();
     let keys = observed
@@ -90,7 +92,7 @@ fn refresh_token_issuer(observed: &Observed) -> Option<Step> {
     (observed.is_bootstrapped() && !is_taken).then(|| Step::Apply(vec![keys.clone()]))
 }
 
-/// Leaves that are ours, of the CA that is there, and end soon.
+/// Returns the steps that reissue certificates which are due, provided that the CA is in order.
 fn certificate_renewals(observed: &Observed) -> Vec<Step> {
     let mut steps = Vec::new();
     if observed.ca_secret == SecretState::Current && observed.node_certificates == SecretState::RenewalDue {
@@ -102,7 +104,8 @@ fn certificate_renewals(observed: &Observed) -> Vec<Step> {
     steps
 }
 
-/// Secrets outlive the object, since volumes do: another object under the name must not take them for its own.
+/// Returns the stall message if the Secrets belong to an earlier cluster of the same name. Like volumes, they outlive
+/// their object, and a new one must not take them over implicitly.
 fn other_cluster_secrets_message(observed: &Observed) -> Option<String> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let ((SecretState::OtherCluster(other), _) | (_, SecretState::OtherCluster(other))) =
@@ -131,7 +134,7 @@ fn name_conflict_message(observed: &Observed) -> String {
     )
 }
 
-/// A cluster that exists trusts one CA: with another one, what is made anew could not talk to what runs.
+/// Stalls a bootstrapped cluster whose CA is missing or replaced: running nodes would not trust new certificates.
 fn check_ca(observed: &Observed) -> Option<ClusterPhase> {
     if !observed.is_bootstrapped() {
         return None;
@@ -171,7 +174,7 @@ fn secret_steps(observed: &Observed) -> Vec<Step> {
     if observed.ca_secret == SecretState::Missing {
         steps.push(Step::CreateCa);
     }
-    // Leaves of a CA that is gone are worth nothing.
+    // A new CA invalidates all existing certificates.
     if observed.ca_secret == SecretState::Missing || observed.node_certificates != SecretState::Current {
         steps.push(Step::IssueNodeCertificates);
     }
@@ -185,7 +188,8 @@ fn secret_steps(observed: &Observed) -> Vec<Step> {
     steps
 }
 
-/// A backup knows who signed where it is from. Who signs here has to be known before it is restored.
+/// Whether the pods may be created. A restore must wait for this installation's stamp key, since the backup has only
+/// those of its origin.
 fn can_create_pods(observed: &Observed) -> bool {
     observed.is_bootstrapped()
         || observed.bootstrap_token.is_some()
@@ -207,7 +211,8 @@ fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPh
     }
 }
 
-/// Bootstraps once every node answers: the first one asks the others, and begins only if all of them agree.
+/// Plans for a cluster that is not bootstrapped yet: adopts, restores or bootstraps it. Bootstrap waits for every node
+/// to respond, because the first node needs the consent of all the others.
 fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &mut Vec<Step>) -> ClusterPhase {
     let change = pods::replace_idle_pods(observed).or_else(|| volumes::recreate_unused(observed));
     if let Some(change) = change {
@@ -217,7 +222,7 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
     if let Some(phase) = adoption_phase(observed) {
         return phase;
     }
-    // The first stamp key is believed for what the policies let into its ConfigMap.
+    // The first stamp key can be trusted only while the admission policies protect its `ConfigMap`.
     if let Some(Err(why)) = &observed.admission {
         return ClusterPhase::Forming(NOT_ENFORCED, why.clone());
     }
@@ -226,17 +231,17 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
         Some(Err(why)) => return ClusterPhase::Forming("StampKeysMissing", why.clone()),
         None => return ClusterPhase::Forming("StampKeysMissing", "there is no stamp key".to_owned()),
     };
-    // The first node says who the cluster is once it has restored its volume, and the others join it.
+    // On a restore, the first node restores its volume and initialises the cluster; the others then join it.
     if observed.cluster.spec.restore_from.is_some() {
         let names = ClusterNames::for_cluster(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
-        // The backup may not fit.
+        // The backup may not fit into the current volume.
         steps.extend(
             volumes::expand(observed)
                 .into_iter()
                 .flat_map(PendingChange::into_steps),
         );
-        // It began before the spec named a backup, and restores nothing into a volume that is in use.
+        // The node started before the spec named a backup, and never restores into a used volume, so replace that.
         if matches!(observed.node_statuses.first(), Some(Some(status)) if status.cluster_id.is_none()) {
             steps.extend(volumes::recreate_volume(observed, 0).map(Step::Change));
         }
@@ -266,7 +271,8 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
     )
 }
 
-/// A cluster that was adopted is on its volumes. Where nothing is on them it is gone, and none is begun in its name.
+/// Returns the phase of an adoption whose nodes do not report the cluster yet. If the volumes are empty it stalls,
+/// rather than bootstrap a new cluster under the adopted ID.
 fn adoption_phase(observed: &Observed) -> Option<ClusterPhase> {
     let id = observed.cluster.spec.adopt_cluster_id.as_ref()?;
     if observed.node_statuses.iter().any(Option::is_none) {
@@ -284,7 +290,7 @@ fn adoption_phase(observed: &Observed) -> Option<ClusterPhase> {
 
 type BootstrapBuilder = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;
 
-/// What bootstrap says, but for token and key; or which field is wrong.
+/// Validates the spec, and returns a function that builds the bootstrap command from the token and the stamp key.
 fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapBuilder, String> {
     let (cluster, names) = (&observed.cluster, ClusterNames::for_cluster(&observed.cluster));
     let governance = translate::cluster_governance(&cluster.spec).map_err(|error| error.to_string())?;
@@ -308,7 +314,7 @@ fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapBuilder, String> {
     }))
 }
 
-/// Everything of the cluster that could be taken for a part of an Application.
+/// Returns the cluster's Secrets and claims that Argo CD could prune.
 pub(crate) fn prunable_objects(observed: &Observed) -> Vec<PrunableObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let claims = observed.claims.iter().enumerate();

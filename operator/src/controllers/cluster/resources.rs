@@ -1,4 +1,4 @@
-//! The Kubernetes objects of a cluster, as they should be.
+//! Builds the desired Kubernetes resources of a cluster from its spec.
 
 mod convert;
 pub(crate) mod metadata;
@@ -27,7 +27,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::service_accounts::TokenIssuer;
 
-/// Everything but Secrets.
+/// Builds all of the cluster's child resources except its Secrets.
 pub(crate) fn desired_resources(
     cluster: &ConfmanCluster,
     inputs: &ResourceInputs<'_>,
@@ -69,7 +69,7 @@ pub(crate) fn is_kind(object: &DynamicObject, kind: &str) -> bool {
     object.types.as_ref().is_some_and(|types| types.kind == kind)
 }
 
-/// Where an object of a cluster is read and written.
+/// Returns the `Api` for the kind and namespace of `object`.
 pub(crate) fn api_for(object: &DynamicObject, client: &Client) -> Result<Api<DynamicObject>, Error> {
     let types = object.types.clone().unwrap_or_default();
     let kind = GroupVersionKind::try_from(&types).map_err(|_| Error::Incomplete("kind"))?;
@@ -77,7 +77,7 @@ pub(crate) fn api_for(object: &DynamicObject, client: &Client) -> Result<Api<Dyn
     Ok(Api::namespaced_with(client.clone(), &namespace, &resource))
 }
 
-/// The one of [`desired_resources`] that is applied also while a cluster is paused: pods cannot log in once it is stale.
+/// Builds the token issuer `ConfigMap`, which is applied even while paused: with stale keys, pods cannot log in.
 pub(crate) fn token_issuer_resource(cluster: &ConfmanCluster, issuer: &TokenIssuer) -> Result<DynamicObject, Error> {
     let names = ClusterNames::for_cluster(cluster);
     Ok(with_common_metadata(

@@ -1,4 +1,4 @@
-//! Says in the object's status what was found and done.
+//! The status step: computes and writes a `ConfmanCluster`'s conditions, leader and members.
 
 mod obstacles;
 
@@ -21,14 +21,14 @@ use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// Type of the condition about stamp keys.
+/// Condition type: the cluster's newest stamp key expires soon, or has expired.
 const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
-/// So long before the end somebody must know.
+/// How long before the expiry the condition appears.
 const STAMP_KEY_WARNING_MS: i64 = 14 * 24 * 3_600_000;
-/// Conditions that say how the last look ended; the others stay where a look fails.
+/// The conditions that summarise a reconcile. All others are preserved when a reconcile fails.
 const SUMMARY_CONDITIONS: [&str; 3] = ["Ready", "Reconciling", "Stalled"];
 
-/// The status of a cluster that could not be looked after: what was known, and why.
+/// Returns the previous status, marked `Stalled`, for a reconcile that failed with an error that a user must fix.
 pub(super) fn stalled_status(
     cluster: &ConfmanCluster,
     (reason, message): (&str, &str),
@@ -51,7 +51,7 @@ pub(super) fn stalled_status(
     }
 }
 
-/// The status that follows.
+/// Computes the new status from the observed state, the plan and its results.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -80,7 +80,7 @@ pub(super) fn compute_status(
     let generation = observed.cluster.meta().generation;
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     if governance.is_none() {
-        // Not asked is not gone.
+        // Governance could not be read, so keep its previous conditions.
         let is_governance = |found: &&Condition| {
             [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES].contains(&found.type_.as_str())
         };
@@ -112,7 +112,7 @@ pub(super) fn compute_status(
     next
 }
 
-/// Writes it, if it is not there already.
+/// Writes `status` if it differs from the stored one.
 pub(super) async fn write(
     cluster: &ConfmanCluster,
     status: &ConfmanClusterStatus,
@@ -147,7 +147,7 @@ fn desired_conditions(
             None => readiness_conditions(observed),
         },
     };
-    // What stalls the whole cluster, such as a lost majority, is the worse news.
+    // A stall of the whole cluster, such as quorum loss, takes precedence over a stalled step.
     if let Some((reason, message)) = &result.stalled
         && !matches!(plan.phase, ClusterPhase::Stalled(..))
     {
@@ -163,7 +163,7 @@ fn desired_conditions(
     desired
 }
 
-/// Work that goes on, unless nodes cannot start until somebody changes something.
+/// Returns `Reconciling` with any pod startup problems appended, or `Stalled` if one of them is permanent.
 fn progress_conditions(observed: &Observed, reason: &str, message: &str) -> Vec<ConditionSpec> {
     match obstacles::summarise(observed) {
         None => conditions::reconciling(reason, message),
@@ -204,7 +204,8 @@ fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
     })
 }
 
-/// Said for two weeks before the last key ends, and after. A cluster that cannot be asked has the keys that it had.
+/// Returns `StampKeyExpires` from two weeks before the newest key expires. Keeps the old condition if the expiry is
+/// unknown.
 fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
     let Some(end) = end else {
         let found = old
@@ -240,7 +241,7 @@ fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: 
     Some(ConditionSpec::new(STAMP_KEY_EXPIRES, "True", reason, message))
 }
 
-/// The leader of the highest term that anybody knows.
+/// Returns the node ID of the leader in the highest term for which any node reports one.
 fn leader_id(statuses: &[Option<NodeStatus>]) -> Option<&str> {
     let known = statuses.iter().flatten().filter(|status| status.leader.is_some());
     known.max_by_key(|status| status.term)?.leader.as_deref()
@@ -262,7 +263,6 @@ fn pod_of_member(observed: &Observed, id: &str) -> Option<String> {
         .map(|member| member.name)
 }
 
-/// As the status names it.
 fn role_name(role: MemberRole) -> &'static str {
     match role {
         MemberRole::Leader => "Leader",
@@ -273,8 +273,8 @@ fn role_name(role: MemberRole) -> &'static str {
     }
 }
 
-/// The members as the best informed node knows them, with what each says of itself. How far each is changes with every
-/// write: it is told as often as everything is applied again, and stays as it was in between.
+/// Builds `status.members` from the most current node status, with each node's own version. `matchedIndex` changes with
+/// every write, so it is refreshed only when the child resources are reapplied.
 fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
     let Some(best) = most_current_status(&observed.node_statuses) else {
         let status = observed.cluster.status.as_ref();

@@ -1,4 +1,4 @@
-//! From the published values and the `ConfigMap` that is there to what is to be written.
+//! Compares a projection's published values with the existing `ConfigMap`, and decides what to write.
 
 use std::collections::BTreeMap;
 
@@ -16,26 +16,24 @@ use kube::{Resource as _, ResourceExt as _};
 
 use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 
-/// Why a projection is not as it should be: reason and message of its condition.
+/// The condition reason and message for a projection that cannot be written.
 pub(in crate::controllers) type ProjectionFailure = (&'static str, String);
 
-/// What is to be done.
+/// The write that brings a projected `ConfigMap` up to date.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::controllers) enum ConfigMapWrite {
-    /// It holds what is published.
     UpToDate,
-    /// There is none.
     Create(Box<ConfigMap>),
-    /// It holds something else; true if that was somebody's hand, and not a newer value.
+    /// Overwrite the `ConfigMap`. The flag is true if this reverts a manual edit rather than delivering new values.
     Replace(Box<ConfigMap>, bool),
-    /// Somebody has made it immutable: only another one can hold something else.
+    /// Delete and recreate the `ConfigMap`, because someone has made it immutable.
     Recreate(Box<ConfigMap>),
 }
 
-/// Decides about the `ConfigMap` `name` of `owner`.
+/// Plans the write for the `ConfigMap` `name` of `owner`.
 ///
 /// # Errors
-/// The `ConfigMap` is somebody else's.
+/// If the name is reserved, the `ConfigMap` belongs to someone else, or a binary file cannot be decoded.
 pub(in crate::controllers) fn plan_write(
     owner: &ConfigNamespace,
     name: &str,
@@ -57,7 +55,7 @@ pub(in crate::controllers) fn plan_write(
         return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
     check_ownership(owner, existing)?;
-    // The revision moves with the files only, or every change elsewhere would wake whoever watches this one.
+    // Skip the write if only the revision is newer, or every unrelated change would trigger this object's watchers.
     let has_same_files = (&desired.data, &desired.binary_data) == (&existing.data, &existing.binary_data);
     let is_same = desired.metadata.annotations == existing.metadata.annotations
         && desired.metadata.labels == existing.metadata.labels
@@ -85,12 +83,11 @@ pub(in crate::controllers) fn plan_write(
     Ok(ConfigMapWrite::Replace(Box::new(desired), was_edited))
 }
 
-/// Digest of `files`.
 pub(in crate::controllers) fn content_digest(files: &Projection) -> String {
     Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
 }
 
-/// The files that `map` holds.
+/// Converts the contents of `map` back to a `Projection`.
 pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     let binary = map.binary_data.iter().flatten();
     Projection {
@@ -102,7 +99,8 @@ pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     }
 }
 
-/// `present` with exactly the published files; labels and annotations of others stay.
+/// Builds the desired `ConfigMap` with exactly the published files, keeping others' labels and annotations on
+/// `existing`.
 fn desired_config_map(
     owner: &ConfigNamespace,
     name: &str,
@@ -137,8 +135,9 @@ fn desired_config_map(
     Ok(map)
 }
 
-/// A `ConfigMap` is of its controller, or else of whom its annotation names. Without one it is a projection only if we wrote it as
-/// such: the operator makes others too, which are not for the values of a namespace.
+/// Fails unless `owner` may overwrite `existing`. A `ConfigMap` belongs to its controller, else to the
+/// `ConfigNamespace` in its annotation. With neither, it must have been written by the operator and have the projection
+/// label, because the operator also writes `ConfigMap`s that are not projections.
 fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), ProjectionFailure> {
     let name = existing.name_any();
     let taken = |message| Err(("NameTaken", message));
@@ -281,7 +280,7 @@ mod tests {
         let others = plan_write(&owner("orders"), "shop", &files(7, "blue"), Some(&projected(7, "blue")));
         let (_, message) = others.expect_err("it is of another namespace");
         assert!(message.contains("projection of ConfigNamespace payments"), "{message}");
-        // Whoever takes our annotation away does not make it theirs.
+        // Removing the annotation does not transfer ownership.
         let mut stripped = managed_by_operator(projected(7, "blue"));
         stripped.annotations_mut().clear();
         assert!(matches!(
@@ -290,7 +289,7 @@ mod tests {
         ));
     }
 
-    /// As the API server has it once the operator has written it.
+    /// Sets `managedFields` as the API server does after a write by the operator.
     fn managed_by_operator(mut map: ConfigMap) -> ConfigMap {
         let entry = json!([{"manager": FIELD_MANAGER, "operation": "Apply"}]);
         map.metadata.managed_fields = serde_json::from_value(entry).expect("managers");
@@ -313,7 +312,8 @@ mod tests {
         let of_operator = json!({"metadata": {"name": "confman-stamp-keys"}});
         let of_operator = managed_by_operator(serde_json::from_value(of_operator).expect("a ConfigMap"));
         refused("confman-stamp-keys", Some(&of_operator));
-        // Before the cluster makes its own, there is nothing that says whose it is: nodes would believe what a tenant writes.
+        // These names are reserved even before the cluster creates them, or nodes would trust what a tenant wrote
+        // there.
         for name in ["demo-service-accounts", "demo-server-ca"] {
             refused(name, None);
         }

@@ -1,4 +1,4 @@
-//! Asks the cluster for the files of a projection.
+//! Fetches the rendered files of a projection from the cluster.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::problem::ProblemType;
@@ -9,7 +9,7 @@ use confman_translate as translate;
 use super::plan::ProjectionFailure;
 use crate::error::Error;
 
-/// The files as the cluster gives them, or why it does not.
+/// Fetches the files. The inner error is a permanent failure to report in the status; the outer one is retried.
 pub(in crate::controllers) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,
@@ -38,7 +38,8 @@ pub(in crate::controllers) async fn fetch_files(
     }
 }
 
-/// Why the `ConfigMap` `name` stays as it is, unless asking again may help.
+/// Converts a node's permanent error into a condition reason and message. Returns a transient one as `Err`, to be
+/// retried.
 pub(in crate::controllers) fn classify_error(name: &str, error: ClientError) -> Result<ProjectionFailure, Error> {
     let Some(problem) = error.problem().filter(|_| !error.is_transient()) else {
         return Err(Error::node("read the published values")(error));

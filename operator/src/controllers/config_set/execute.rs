@@ -1,4 +1,4 @@
-//! Creates, withdraws and deletes the requests of a `ConfigSet`.
+//! The execute step: creates, withdraws and deletes the `PublishRequest`s of a `ConfigSet`.
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::Context;
 
-/// Does it. Returns the keys of requests that were published before they could be withdrawn.
+/// Executes `plan`. Returns the keys of any requests that were published before they could be withdrawn.
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
@@ -36,7 +36,7 @@ pub(super) async fn execute(
     if let (EditState::NeedsRequest, Some(desired)) = (&plan.edit_state, &observed.desired_request) {
         let mut request = desired.clone();
         request.metadata.owner_references = observed.set.controller_owner_ref(&()).map(|owner| vec![owner]);
-        // The UID, since a name may be too long for a label.
+        // Label with the UID, since a name may be too long for a label value.
         let uid = observed.set.uid().unwrap_or_default();
         request.labels_mut().insert(CONFIG_SET_LABEL.to_owned(), uid);
         let created = api.create(&PostParams::default(), &request).await;
@@ -45,13 +45,13 @@ pub(super) async fn execute(
     Ok(published)
 }
 
-/// The keys that the request has changed, if it is published already.
+/// Withdraws a request in the cluster. If it turns out to be published already, returns the keys that it changed.
 async fn withdraw(request_ref: &RequestRef, client: &OperatorClient) -> Result<Option<Vec<String>>, Error> {
     let command = WithdrawRequest {
         request_id: RequestId::parse(&request_ref.uid).map_err(|_| Error::Incomplete("usable uid"))?,
         cause: WithdrawCause::ObjectDeleted,
     };
-    // A request that the cluster does not know is refused.
+    // A rejection means that the cluster never received the request.
     let CommandResult::Accepted(recorded) = classify_response(client.withdraw(&command).await, "withdraw a request")?
     else {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Types shared by the reconcile steps.
+//! Types that the `ConfigSet` controller's steps share, and accessors for a `PublishRequest`'s status.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,25 +11,24 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use crate::runtime::caches::request_summary::RequestSummary;
 
-/// Everything that a plan is made from.
+/// The input of the planner: a `ConfigSet`, its requests, and the comparison with the live values.
 #[derive(Clone, Debug)]
 pub(super) struct Observed {
     pub(super) set: ConfigSet,
-    /// The keys of its spec, or what is wrong with it.
+    /// The keys in the spec, or why the spec is invalid.
     pub(super) keys: Result<BTreeSet<ConfigKey>, FieldError>,
-    /// The request for its last edit, as it should be.
+    /// The desired request for the latest edit; `None` if the spec has no stamped edit.
     pub(super) desired_request: Option<PublishRequest>,
-    /// That request, if it exists.
+    /// The stored request for the latest edit, if it exists.
     pub(super) current: Option<PublishRequest>,
-    /// The request of an earlier edit that the status still names.
+    /// The request of an earlier edit that `status.request` still names.
     pub(super) previous: Option<PublishRequest>,
-    /// All requests of earlier edits, newest first.
+    /// The cached requests of all earlier edits, newest first.
     pub(super) earlier: Vec<Arc<RequestSummary>>,
-    /// Which of its listed or published keys are not as the spec says, or why the cluster cannot be asked.
+    /// Which listed or previously published keys differ from the spec, or the reason and message why that is unknown.
     pub(super) live: Result<CompareResponse, (&'static str, String)>,
-    /// The keys that other `ConfigSet`s list in the same namespace, each with the name of one of them.
+    /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
     pub(super) claimed: BTreeMap<String, String>,
-    /// When it was observed.
     pub(super) now: jiff::Timestamp,
 }
 
@@ -41,56 +40,56 @@ impl Observed {
     }
 }
 
-/// Where the last edit stands.
+/// The state of a `ConfigSet`'s latest edit.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum EditState {
-    /// Another object must change first: reason and message.
+    /// Waiting for another object; holds the condition's reason and message.
     Wait(&'static str, String),
-    /// Somebody must change this object: reason and message.
+    /// A user must change this object; holds the condition's reason and message.
     Stall(&'static str, String),
     /// The live values equal the spec.
     Live,
-    /// It was live, and these keys have changed since.
+    /// The edit was published, and these keys have changed since.
     Drifted(Vec<String>),
-    /// It would prune these keys, which another `ConfigSet` lists.
+    /// The edit would prune these keys, which another `ConfigSet` lists.
     PruneConflict(Vec<String>),
-    /// Its request is to be created.
+    /// The edit's request must be created.
     NeedsRequest,
-    /// Its request exists.
+    /// The edit's request exists and has not been published.
     Requested,
-    /// Its request has ended unpublished, and is gone.
+    /// The edit's request was deleted without having been published.
     RequestDeleted,
 }
 
-/// A `PublishRequest` object.
+/// Identifies a `PublishRequest` object of the set.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RequestRef {
     pub(super) name: String,
     pub(super) uid: String,
 }
 
-/// What is to be done.
+/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Plan {
     pub(super) edit_state: EditState,
     /// Open requests that are no longer needed.
     pub(super) withdraw: BTreeSet<RequestRef>,
-    /// Finished requests beyond those that are kept.
+    /// Finished requests beyond the history limit.
     pub(super) delete: Vec<RequestRef>,
 }
 
-/// The state of a request; empty until the cluster has it.
+/// Returns `status.state` of `request`, or `""` until the cluster has accepted it.
 pub(super) fn request_state(request: &PublishRequest) -> &str {
     let status = request.status.as_ref();
     status.and_then(|status| status.state.as_deref()).unwrap_or_default()
 }
 
-/// Whether nothing more can happen to a request.
+/// Whether `request` is in a terminal state.
 pub(super) fn is_final(request: &PublishRequest) -> bool {
     !matches!(request_state(request), "" | "PendingReview" | "Approved")
 }
 
-/// The keys that a published request has changed.
+/// Returns the keys that a published request changed.
 pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     match request.status.as_ref().and_then(|status| status.base_versions.as_ref()) {
         Some(changed) => changed.keys().cloned().collect(),
@@ -99,7 +98,6 @@ pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     }
 }
 
-/// One condition of a request.
 pub(super) fn find_condition<'a>(request: &'a PublishRequest, type_: &str) -> Option<&'a Condition> {
     let mut conditions = request.status.iter().flat_map(|status| &status.conditions);
     conditions.find(|condition| condition.type_ == type_)

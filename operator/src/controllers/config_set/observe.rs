@@ -1,4 +1,4 @@
-//! Reads a `ConfigSet`, its requests, and how the live values compare with it.
+//! The observe step: reads a `ConfigSet` and its requests, and has the cluster compare its values with the live ones.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
 use crate::runtime::context::Context;
 
-/// None if the object is gone or going.
+/// Returns `None` if the set is deleted or terminating. The client is `None` if the cluster cannot be reached yet.
 pub(super) async fn observe(
     summary: &ConfigSetSummary,
     context: &Context,
@@ -37,7 +37,7 @@ pub(super) async fn observe(
         context,
     )
     .await?;
-    // Before the live values: those must be at least as new as a request that says it is published.
+    // Read the request before the live values, so that those are never older than a `Published` state seen here.
     let current = get_request(desired_name.clone(), &set, context).await?;
     let mut earlier = context.known.requests.state_filter(|request| {
         let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
@@ -84,11 +84,11 @@ async fn get_request(
     let api = context.namespaced_api::<PublishRequest>(&set.namespace().unwrap_or_default());
     let found = api.get_opt(&name).await;
     let found = found.map_err(Error::kubernetes("read the PublishRequest"))?;
-    // Anybody can take the name, but only the operator can set the reference.
+    // Anyone can take the name, but only the operator can set `configSetRef`.
     Ok(found.filter(|found| found.spec.config_set_ref.as_ref().map(|set| &set.name) == set.metadata.name.as_ref()))
 }
 
-/// A key that the set has published and no longer lists differs while it is live.
+/// Compares value digests with the cluster. A key that the set published but no longer lists differs while it is live.
 async fn compare_live_values(
     (set, previous): (&ConfigSet, Option<&PublishRequest>),
     desired: &BTreeMap<ConfigKey, ConfigValue>,

@@ -1,18 +1,17 @@
-//! Decides whether the last edit needs a request, and which requests are no longer needed.
+//! The plan step: decides whether the latest edit needs a request, and which requests to withdraw or delete.
 
 use confman_api::projection::CompareResponse;
 use kube::ResourceExt;
 
 use super::model::{EditState, Observed, Plan, RequestRef, is_final, request_state};
 
-/// Finished requests of earlier edits that stay, besides those that can be undone. The audit log keeps all.
+/// How many finished requests of earlier edits are kept, in addition to undoable ones. The audit log keeps them all.
 const REQUEST_HISTORY_LIMIT: usize = 3;
 
-/// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
     let state = edit_state(observed);
     let (finished, open): (Vec<_>, Vec<_>) = observed.earlier.iter().partition(|request| request.is_final());
-    // Somebody else has published the same values, or it must not be published.
+    // Withdraw the current request if its values are already live, or if it must not be published.
     let obsolete = observed
         .current
         .iter()
@@ -68,7 +67,8 @@ fn edit_state(observed: &Observed) -> EditState {
         .filter(|key| observed.claimed.contains_key(*key))
         .cloned()
         .collect();
-    // The node checks the editor's role when it takes the request. Before that, `Ready` would confirm a guessed value.
+    // Require that a node accepted the request, which checks the editor's role. Otherwise `Ready` would confirm a
+    // guessed value.
     let was_accepted = observed
         .current
         .as_ref()
@@ -89,9 +89,9 @@ fn edit_state(observed: &Observed) -> EditState {
     }
 }
 
-/// The keys that keep the live values from equalling the spec.
+/// Returns the keys whose live value differs from the spec, including unlisted ones if the set prunes.
 fn differing_keys(observed: &Observed, live: &CompareResponse) -> Vec<String> {
-    // A key that another set lists has moved there.
+    // A key that another set lists has moved to that set, and is not pruned.
     let is_pruned = |key: &str| observed.set.spec.prune && !observed.claimed.contains_key(key);
     let keys = live.differing.iter().map(ToString::to_string);
     keys.filter(|key| observed.has_key(key) || is_pruned(key)).collect()

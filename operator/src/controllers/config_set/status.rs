@@ -1,4 +1,4 @@
-//! The status of a `ConfigSet`. `Ready` is true only while the live values equal the spec.
+//! The status step for a `ConfigSet`. `Ready` is true only while the live values equal the spec.
 
 use std::collections::BTreeSet;
 
@@ -13,12 +13,11 @@ use super::model::{EditState, Observed, Plan, changed_keys, find_condition, requ
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::EventSpec;
 
-/// Keys that a message names.
 const MAX_KEYS_IN_MESSAGE: usize = 20;
-/// Bytes that a message quotes about an undo, so that its advice is not cut off.
+/// Limit on the quoted undo message, so that the advice after it is not truncated.
 const MAX_UNDO_BYTES: usize = 1024;
 
-/// The status after `plan` was executed, in which `published` keys were found.
+/// Computes the new status. `published` has the keys of requests that were published before they could be withdrawn.
 pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<String>, now: &Time) -> ConfigSetStatus {
     let (set, edit_state) = (&observed.set, &plan.edit_state);
     let old = set.status.clone().unwrap_or_default();
@@ -40,7 +39,7 @@ pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<St
             .map(|status| status.effective.clone())
             .unwrap_or_default();
         next.published_keys = published_keys(observed, &old, published);
-        // They stay listed while a request for them waits, for the reason of the next edit.
+        // Keep drifted keys listed while a request for them is open, because the next edit's reason names them.
         let differing = observed.live.iter().flat_map(|live| &live.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)
@@ -67,7 +66,7 @@ fn published_keys(observed: &Observed, old: &ConfigSetStatus, found: Vec<String>
     let stays =
         |key: &&String| observed.has_key(key) || (live.contains(key.as_str()) && !observed.claimed.contains_key(*key));
     let mut keys: BTreeSet<String> = old.published_keys.iter().filter(stays).cloned().collect();
-    // Each request once, so that a key that was deleted since does not return.
+    // Count each request only once, so that a key that was deleted since does not reappear.
     let is_recorded = |request: &PublishRequest| {
         old.request == request.metadata.name && old.request_state.as_deref() == Some("Published")
     };
@@ -155,7 +154,7 @@ fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<Co
         return find_condition(request, "Reconciling")
             .map(|reconciling| conditions::reconciling(&reconciling.reason, about(reconciling)));
     };
-    // Waiting for people is not `Reconciling`.
+    // Waiting for approval is deliberately not reported as `Reconciling`.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
     Some(vec![
         ConditionSpec::new("Ready", "False", &approved.reason, about(approved)),
@@ -179,7 +178,7 @@ fn format_key_list(mut keys: impl Iterator<Item = String>) -> String {
     }
 }
 
-/// The Event for a new conflict or undo, or else for a new reason of `Ready`.
+/// Returns the Event for a new conflict or undo, or else for a new reason of `Ready`.
 pub(super) fn status_event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus) -> Option<EventSpec> {
     let is_new = |found: &&Condition| {
         let mut before = old.iter().flat_map(|old| &old.conditions);

@@ -1,4 +1,4 @@
-//! Sums up the progress of a namespace's rollouts and watch, for one change or for the newest content.
+//! Summarises the progress of a namespace's rollouts and watch, for one change or for the newest content.
 
 use confman_crds::{
     ConfigNamespaceStatus, DELIVERED, Delivery, DeliveryState as State, RolloutStatus, StageStatus, WatchProgress,
@@ -16,7 +16,7 @@ const PARTLY_WITHHELD_MESSAGE: &str = "some of its keys are secrets, which no Co
 const REPLACED_MESSAGE: &str = "a later publish replaced it before its rollout had finished";
 const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 
-/// How far a change has come.
+/// The delivery state of a change: the `Delivered` condition's reason and message, and the state of each workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DeliveryReport {
     pub(crate) reason: Reason,
@@ -39,21 +39,21 @@ impl DeliveryReport {
     }
 }
 
-/// A published request.
+/// Locates the values of a published request in the log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PublishedChange {
-    /// Log index at which its values were written.
+    /// Log index at which the values were written.
     pub(crate) revision: i64,
     pub(crate) origin: ValueOrigin,
 }
 
-/// Who wrote the values of a request.
+/// Whether a request wrote its values itself, or found them already published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ValueOrigin {
     Own,
-    /// An earlier request did, and they are still live.
+    /// An earlier request wrote the values, and they are still live.
     Earlier,
-    /// An earlier request did, and one of them has changed since.
+    /// An earlier request wrote the values, and at least one has changed since.
     EarlierAndReplaced,
 }
 
@@ -67,12 +67,12 @@ impl PublishedChange {
     }
 }
 
-/// How far the newest content of each rollout, and the watch, have come; none without any.
+/// Reports on the newest content of all rollouts and the watch; `None` if there are none.
 pub(crate) fn namespace_report(status: &ConfigNamespaceStatus) -> Option<DeliveryReport> {
     summarise(status, None)
 }
 
-/// How far `change` has come; none if there is neither a rollout nor a watch that began before it.
+/// Reports on `change`; `None` if no rollout or watch applies to it.
 pub(crate) fn change_report(status: &ConfigNamespaceStatus, change: PublishedChange) -> Option<DeliveryReport> {
     summarise(status, Some(change))
 }
@@ -87,7 +87,7 @@ fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) ->
     }
     let reason = findings.all.iter().map(|(reason, _)| *reason).max()?;
     let is_reported = |found: Reason| found == reason || (found == Reason::Delivered && reason != Reason::Replaced);
-    // The worst first, and then where the change has arrived.
+    // List the worst findings first, then the workloads that the change has reached.
     findings.all.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
     let reported = findings.all.iter().filter(|(found, _)| is_reported(*found));
     let mut messages: Vec<_> = reported.map(|(_, message)| message.as_str()).collect();
@@ -99,6 +99,7 @@ fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) ->
     })
 }
 
+/// Collects a reason and message for each rollout, stage and workload; the worst reason becomes the condition's.
 #[derive(Default)]
 struct Findings {
     all: Vec<(Reason, String)>,
@@ -149,7 +150,7 @@ impl Findings {
         if is_among(&rollout.partly_withheld) {
             self.add_message(Reason::PartlyProjected, PARTLY_WITHHELD_MESSAGE);
         }
-        // Stages remember only the newest rollout.
+        // The stages describe only the newest rollout.
         if change.is_none() || is_among(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
             self.add(
@@ -213,7 +214,7 @@ impl Findings {
         );
     }
 
-    /// `watched` is the reason while pods have the change and are still watched.
+    /// `monitoring_reason` is the reason to report while pods run the change and are still monitored.
     fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, monitoring_reason: Reason) {
         let in_state = |state| {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
@@ -252,7 +253,7 @@ fn with_state(workload: &WorkloadStatus, state: State, updated: i32, message: Op
     }
 }
 
-/// `workload` for a change whose rollout is over, whatever a later one does to it.
+/// Shows `workload` as delivered, for a change whose rollout is over, regardless of any later rollout.
 fn as_delivered(workload: &WorkloadStatus) -> WorkloadStatus {
     let message = workload.message.clone().filter(|_| workload.desired == 0);
     with_state(workload, State::Delivered, workload.desired, message)
@@ -262,7 +263,7 @@ fn as_waiting(workload: &WorkloadStatus) -> WorkloadStatus {
     with_state(workload, State::Waiting, 0, None)
 }
 
-/// `workload` for the content that is being rolled out.
+/// Shows `workload` from the viewpoint of the content that is being rolled out.
 fn for_current_content(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
     if stage.digest != rollout.digest {
         return match stage.failure {

@@ -1,4 +1,4 @@
-//! What requests and `ConfigSet`s report for a given progress.
+//! Tests of the delivery that requests and `ConfigSet`s report for a given rollout progress.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::*;
 
 const TIME: &str = "2026-01-01T00:00:00Z";
 
-/// Revision 5 has finished its rollout, and 7 is in the canary.
+/// Returns a status in which revision 5 is fully rolled out and revision 7 is in the canary stage.
 fn status_in_canary(state: &str, message: Option<&str>) -> ConfigNamespaceStatus {
     let workload = |name, state, message| json!([{"kind": "Deployment", "name": name, "state": state, "updated": 2, "desired": 2, "message": message}]);
     let failure = (state == "Failed").then_some("stage canary failed");
@@ -25,7 +25,7 @@ fn status_in_canary(state: &str, message: Option<&str>) -> ConfigNamespaceStatus
     serde_json::from_value(json!({"rollouts": [rollout]})).expect("a status")
 }
 
-/// Revision 7 has finished its rollout too.
+/// Returns a status in which revision 7 is fully rolled out.
 fn status_rolled_out() -> ConfigNamespaceStatus {
     let mut status = status_in_canary("Delivered", None);
     let rollout = &mut status.rollouts[0];
@@ -181,7 +181,7 @@ fn config_set_with_waiting_edit_is_not_delivered() {
     assert_eq!(final_report_for_same_edit(&status(1), &status(2)), None);
 }
 
-/// Argo CD and Flux evaluate these with the rules in `manifests/gitops`: `make gitops`.
+/// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.
 #[test]
 fn committed_gitops_rollout_conditions_snapshot_is_current() {
     let at = Time(jiff::Timestamp::UNIX_EPOCH);

@@ -1,4 +1,4 @@
-//! Sends the commands of a plan.
+//! The execute step: signs the governance stamp, releases stale paths and declares the namespace.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::Outcome;
@@ -12,7 +12,6 @@ use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
-/// Does it.
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
@@ -53,7 +52,7 @@ pub(super) async fn execute(
     Ok(DeclareResult::Declared(revision))
 }
 
-/// The field that needs the highest cluster version, with that version: older nodes cannot even parse it.
+/// Returns the set field that needs the highest cluster version, and that version. Older nodes cannot parse the field.
 fn required_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
     let has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());

@@ -1,4 +1,4 @@
-//! The `Frozen` condition, and when it changes by itself.
+//! The `Frozen` condition, and the timer for its next transition.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use confman_translate::terms::FROZEN;
 use crate::runtime::backoff::delay_until;
 use crate::runtime::conditions::ConditionSpec;
 
-/// The condition; none unless a freeze is in force or ahead.
+/// Returns the `Frozen` condition if a freeze is active or scheduled.
 pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
     let Some(freeze) = &live.freeze else {
         let message = format!("a freeze begins at {}", live.next_freeze?);
@@ -26,10 +26,10 @@ pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
     Some(ConditionSpec::new(FROZEN, "True", FROZEN, message))
 }
 
-/// The delay until a freeze next begins or ends. Nothing in the Raft log marks that.
+/// Returns the delay until a freeze next begins or ends. A timer is needed because no log entry marks that moment.
 pub(super) fn next_change(live: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
     let end = live.freeze.as_ref().and_then(|freeze| freeze.until);
     let next = end.into_iter().chain(live.next_freeze).min()?;
-    // The nodes' clocks are further behind than expected.
+    // If the time has passed, the nodes' clocks lag by more than expected, so poll.
     Some(delay_until(next, now).unwrap_or(Duration::from_secs(5)))
 }

@@ -1,34 +1,33 @@
-//! Types shared by the reconcile steps: the observed state, the plan and its outcome.
+//! Types that the namespace controller's steps share: the observed state, the plan and its result.
 
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
 
-/// Everything that a plan is made from.
+/// The input of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
-    /// The object.
     pub object: ConfigNamespace,
-    /// What the cluster knows, or why it cannot be asked.
+    /// The relevant namespaces in the cluster, or why they are unavailable.
     pub view: ClusterView,
-    /// The schema, where the spec says that a `ConfigMap` has it.
+    /// The schema from `spec.schema.configMapRef`.
     pub schema: SchemaText,
-    /// Whether the cluster's version lets the nodes record rollout settings.
+    /// Whether the cluster version is high enough for the nodes to record rollout settings.
     pub nodes_record_safeguards: bool,
 }
 
-/// What the cluster knows.
+/// The cluster's view of the namespaces that concern a `ConfigNamespace`.
 #[derive(Clone, Debug)]
 pub(crate) enum ClusterView {
-    /// The namespaces that the object is about, of the cluster with this identity.
+    /// The namespaces related to the object's path or claimed under its name, and the cluster ID.
     Namespaces(Vec<Declared>, String),
-    /// It cannot be asked, or has to learn of another namespace first: reason and message.
+    /// The cluster is unreachable, or an ancestor must be declared first; holds the condition's reason and message.
     Unavailable(&'static str, String),
 }
 
 impl ClusterView {
-    /// Whether `stamp` is in force already, so that what changes is not governance.
+    /// Whether `stamp` is already the active one, which means that a change does not touch governance.
     pub(crate) fn has_active_stamp(&self, stamp: &Signed<GovernanceStatement>) -> bool {
         let digest = Some(signed_digest(stamp));
         match self {
@@ -38,46 +37,44 @@ impl ClusterView {
     }
 }
 
-/// What was found where the spec says that the schema is.
+/// The result of reading a schema from its `ConfigMap`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SchemaText {
-    /// There is no such entry, or the spec names none.
+    /// The `ConfigMap` or its entry does not exist, or the spec references none.
     Missing,
-    /// The operator may not look; what to do about it.
+    /// The operator may not read the `ConfigMap`; holds a message with the fix.
     Forbidden(String),
-    /// It.
     Found(String),
 }
 
-/// What is to be done.
+/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
-    /// The object is going away; the sweep finds it gone.
+    /// The object is terminating; the sweep task releases its path afterwards.
     Deleting,
-    /// Another object must change first: reason and message.
+    /// Waiting for another object; holds the condition's reason and message.
     Wait(&'static str, String),
-    /// This object must change: reason and message.
+    /// A user must change this object; holds the condition's reason and message.
     Stall(&'static str, String),
-    /// The cluster has it as it should be.
+    /// The cluster's namespace already matches the spec.
     UpToDate(Box<Declared>),
-    /// Free the paths that an earlier object of this name held, then declare.
+    /// Release the paths that an earlier object of this name claimed, then declare the namespace.
     Declare(Vec<ReleaseNamespace>, Box<DeclareNamespace>),
 }
 
-/// What came of it.
+/// The result of executing a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeclareResult {
-    /// Nothing was sent.
     NotSent,
-    /// It is declared, with this revision.
+    /// The namespace is declared, at this revision.
     Declared(u64),
-    /// It loosens governance, and the publish request with this id waits for others to agree.
+    /// The change loosens governance, and the publish request with this ID awaits approval.
     Pending(String),
-    /// The rules say no: reason and message.
+    /// The declaration was rejected; holds the reason and message.
     Rejected(String, String),
 }
 
-/// Ready, about the present spec.
+/// Whether `object` is `Ready` at its current generation.
 pub(crate) fn is_ready_and_current(object: &ConfigNamespace) -> bool {
     let Some(status) = &object.status else {
         return false;

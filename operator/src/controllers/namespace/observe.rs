@@ -1,4 +1,4 @@
-//! What is there: the object, and the namespaces that the cluster knows.
+//! The observe step: reads the related namespaces from the cluster, the schema, and the cluster version.
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::ConfigNamespace as Declared;
@@ -16,7 +16,7 @@ use crate::runtime::conditions::is_true;
 use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, Reachability};
 use crate::runtime::context::Context;
 
-/// Looks.
+/// Collects the planner's input. The client is `None` if the cluster cannot be reached yet.
 pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,
@@ -24,7 +24,7 @@ pub(super) async fn observe(
     let (view, client) = match connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? {
         Reachability::NotYet(reason, message) => (ClusterView::Unavailable(reason, message), None),
         Reachability::Ready(client, id) => {
-            // Nobody is asked about a path that is none.
+            // Skip the query for an invalid path, which the planner reports.
             let namespace = object.namespace().unwrap_or_default();
             let view = match translate::namespace_path(&object.spec) {
                 Ok(path) => client.namespaces_of(&path, (&namespace, &object.name_any())).await,
@@ -54,8 +54,8 @@ pub(super) async fn observe(
     Ok((observed, client))
 }
 
-/// Why a new namespace waits for another object. Of a tree that is applied at once, the topmost comes first: put above others
-/// later, it would loosen what holds for them, and be refused.
+/// Returns a wait message if a new namespace has an ancestor object that is not declared yet. A tree must be declared
+/// top down: an ancestor added later would loosen its descendants' governance, and be rejected.
 async fn pending_ancestor(
     object: &ConfigNamespace,
     declared: &[Declared],
@@ -77,7 +77,7 @@ async fn pending_ancestor(
             && translate::namespace_path(&other.spec).is_ok_and(|above| path.is_below(&above))
             && status.is_none_or(|status| status.revision.is_none())
             && other.meta().deletion_timestamp.is_none()
-            // What is refused for good holds nobody up.
+            // A stalled ancestor must not block its descendants.
             && !status.is_some_and(|status| is_true(&status.conditions, "Stalled"))
     };
     let first = others.items.iter().find(is_pending_ancestor);

@@ -1,4 +1,4 @@
-//! From the object and what the cluster knows to the commands that are missing.
+//! The plan step: builds the desired declaration from the spec, and compares it with the cluster's namespace.
 
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::safeguards::SAFEGUARDS_LABEL;
@@ -11,7 +11,6 @@ use super::model::{ClusterView, Observed, Plan};
 use super::schema;
 use crate::controllers::governance::{restamp_hint, with_restamp_hint};
 
-/// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
     let object = &observed.object;
     if object.meta().deletion_timestamp.is_some() {
@@ -38,7 +37,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
 }
 
-/// Paths that an earlier object of the same name declared. Its claim must go first: it is found by that name.
+/// Returns release commands for other paths claimed under this object's name. Claims are looked up by name, so these
+/// must go first.
 fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseNamespace> {
     let own = &command.claim;
     let earlier = |declared: &Declared| {

@@ -1,4 +1,5 @@
-//! Keeps the `ConfigMap`s of a namespace equal to what is published, except those that the rollout controller writes.
+//! Keeps a namespace's projected `ConfigMap`s equal to the published values, except those that the rollout controller
+//! writes.
 
 use std::collections::BTreeSet;
 
@@ -12,15 +13,15 @@ use crate::error::Error;
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
-/// Type of the condition, and its reason when all is well.
+/// Condition type, which is also its reason when true.
 pub(super) const PROJECTED: &str = "Projected";
-/// Keys that the condition names for one `ConfigMap`; it counts the others.
+/// Per `ConfigMap`; further omitted keys are only counted.
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
-/// Reason and message of what is wrong with a projection.
+/// The condition reason and message for a failing projection.
 type Problem = (String, String);
 
-/// Brings every projection of `object` up to date, and gives the condition; none without projections.
+/// Updates every projection of `object`, and returns the `Projected` condition; `None` if there are no projections.
 pub(super) async fn sync_projections(
     object: &ConfigNamespace,
     client: &OperatorClient,
@@ -39,7 +40,7 @@ pub(super) async fn sync_projections(
         })
 }
 
-/// The same for an object whose spec is not in effect: by the projections that it had before.
+/// Like `sync_projections`, but with the projections recorded in the status, for a spec that is not in effect.
 pub(super) async fn sync_accepted_projections(
     object: &ConfigNamespace,
     client: &OperatorClient,
@@ -50,7 +51,7 @@ pub(super) async fn sync_accepted_projections(
     }
     let mut before = Box::new(object.clone());
     before.spec.projections = accepted_projections(object).to_vec();
-    // A refused spec must not make them go with the object.
+    // A rejected spec's `deletionPolicy` must not cause the `ConfigMap`s to be deleted with the object.
     before.spec.deletion_policy = None;
     sync_projections(&before, client, context).await
 }
@@ -109,14 +110,14 @@ async fn write_projections(
     })
 }
 
-/// What keeps a rollout from writing its `ConfigMap`s, or from restarting a workload.
+/// Returns what keeps `rollout` from writing its `ConfigMap`s or restarting a workload, if anything.
 fn rollout_problem(rollout: &RolloutStatus) -> Option<Problem> {
     let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
     let denied = workloads.find_map(|workload| Some(("RestartDenied".to_owned(), workload.denial.clone()?)));
     rollout.problem.clone().map(|it| (it.reason, it.message)).or(denied)
 }
 
-/// Names the keys that the `ConfigMap` `name` lacks, and says why of the first ones.
+/// Reports the keys that could not be rendered into the `ConfigMap` `name`, with the cause for the first few.
 fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
     let named = omitted
         .iter()
@@ -143,7 +144,7 @@ fn projected_condition(count: usize, withheld: usize, problems: &[Problem]) -> C
     ConditionSpec::new(PROJECTED, "True", PROJECTED, message)
 }
 
-/// Whether all went well with the projections that the spec has now.
+/// Whether the current spec's projections have all been written successfully, so that no cleanup is left.
 fn is_projected(object: &ConfigNamespace) -> bool {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
     accepted_projections(object) == object.spec.projections
@@ -162,7 +163,7 @@ mod tests {
 
     #[test]
     fn projected_condition_of_old_generation_does_not_count() {
-        // While the cluster cannot be asked, the status is of the new spec and this condition still of the old one.
+        // While the cluster is unreachable, the status has the new generation but this condition still has the old one.
         let projected = |generation: i64| {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
                 "metadata": {"name": "payments", "generation": 2},

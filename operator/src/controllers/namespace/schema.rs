@@ -1,4 +1,5 @@
-//! The schema that is kept in a `ConfigMap`. What is stamped is its digest, so another text waits for another stamp.
+//! Loads a schema from a `ConfigMap`. The stamp covers the schema's digest, so changed text needs a new digest in the
+//! spec.
 
 use confman_api::digest::Digest;
 use confman_api::internal::NamespaceSettings;
@@ -15,7 +16,7 @@ use crate::runtime::context::{Context, PROJECTOR_ROLE, missing_rbac_message};
 
 const FIELD_PATH: &str = "spec.schema.configMapRef";
 
-/// Looks.
+/// Reads the entry that `spec.schema.configMapRef` names.
 pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<SchemaText, Error> {
     let schema = object.spec.schema.as_ref();
     let Some(reference) = schema.and_then(|schema| schema.config_map_ref.as_ref()) else {
@@ -37,7 +38,8 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
     Ok(text.map_or(SchemaText::Missing, SchemaText::Found))
 }
 
-/// `settings` with the schema that the spec names, if it is the one that was stamped.
+/// Inlines the referenced schema into `settings`. The error is the plan to follow if it is missing or has another
+/// digest.
 pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
     let invalid = |error: FieldError| Plan::Stall("InvalidSpec", error.to_string());
     let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {

@@ -1,4 +1,5 @@
-//! Says in the object's status what came of it.
+//! The status step: computes and writes a `ConfigNamespace`'s status, except the fields that the rollout controller
+//! owns.
 
 use confman_api::digest::Digest;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
@@ -20,7 +21,7 @@ use crate::runtime::context::Context;
 use crate::runtime::guards::NOT_ENFORCED;
 use crate::runtime::patch;
 
-/// The status that follows; none where there is nothing to say.
+/// Computes the new status, or returns `None` if the stored one should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -38,14 +39,14 @@ pub(super) fn compute_status(
     };
     if let ClusterView::Namespaces(namespaces, id) = &observed.view {
         next.cluster_id = Some(id.clone());
-        // Also where the next stamp is refused: admission builds another one on what is in force, which a status that
-        // was never written does not know.
+        // Record the active stamp even if the new one is rejected: admission chains the next stamp to it, and can learn
+        // it only from the status.
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
     apply_sync_result(synced, result, &observed.object, &mut next);
     let desired = match (plan, result) {
         (Plan::Deleting, _) | (Plan::Declare(..), DeclareResult::NotSent) => return None,
-        // A cluster that does not answer has not forgotten the namespace.
+        // A temporary outage does not undo the declaration, so stay `Ready`.
         (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if is_ready_and_current(&observed.object) => {
             return None;
         }
@@ -61,7 +62,7 @@ pub(super) fn compute_status(
             declared(*revision)
         }
         (Plan::Declare(..), DeclareResult::Pending(request)) => {
-            // Waiting for people is not `Reconciling`: tools that wait for that would time out.
+            // Waiting for approval is not `Reconciling`, because tools that wait on that condition would time out.
             let (reason, message) = pending_reason_and_message(&observed.object, request, synced, &next);
             vec![ConditionSpec::new("GovernancePending", "True", reason, message)]
         }
@@ -94,7 +95,7 @@ fn set_stamp_digests(active: Option<Digest>, object: &ConfigNamespace, status: &
     (status.governance_stamp, status.signed_governance_stamp) = status_digests(object.annotations(), active);
 }
 
-/// Puts what the cluster has said of the path into `status`.
+/// Copies the pending governance, the counts and the settings in effect from the sync step into `status`.
 fn apply_sync_result(
     synced: &SyncResult,
     result: &DeclareResult,
@@ -103,7 +104,7 @@ fn apply_sync_result(
 ) {
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let Some(live) = &synced.live else {
-        // Such as an adoption that others have rejected.
+        // Clear the pending change after a rejection, such as of a request to claim the path.
         status.governance.take_if(|_| is_rejected);
         return;
     };
@@ -124,7 +125,7 @@ fn apply_sync_result(
     }
 }
 
-/// Types of the conditions that stay as they were: not asked is not gone.
+/// Returns the condition types that the sync step did not evaluate, which therefore keep their previous values.
 fn unevaluated_conditions(synced: &SyncResult, result: &DeclareResult) -> &'static [&'static str] {
     match (&synced.live, result) {
         (None, _) => &SYNC_CONDITIONS,
@@ -133,7 +134,7 @@ fn unevaluated_conditions(synced: &SyncResult, result: &DeclareResult) -> &'stat
     }
 }
 
-/// Reason and message of `GovernancePending`.
+/// Returns the reason and message of the `GovernancePending` condition.
 fn pending_reason_and_message(
     object: &ConfigNamespace,
     request: &str,
@@ -166,7 +167,7 @@ fn pending_reason_and_message(
     ("WaitingForReviews", parts.join("; "))
 }
 
-/// The stamp that the cluster goes by for the object's path, where the path is not another object's.
+/// Returns the digest of the active governance stamp of the object's path, unless another object has claimed that path.
 fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> {
     let object = &observed.object;
     let declared = namespaces
@@ -179,7 +180,8 @@ fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> 
     declared.governance_stamp.filter(|_| !is_claimed_by_other)
 }
 
-/// Whether `status` says nothing new but how many keys and open requests there are: that changes with every request.
+/// Whether only the counts of keys and open requests changed. They change with every request, so such writes are rate
+/// limited.
 pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespaceStatus) -> bool {
     observed.object.status.as_ref().is_some_and(|old| {
         let counted = ConfigNamespaceStatus {
@@ -191,11 +193,11 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
     })
 }
 
-/// Writes it, if it is not there already.
+/// Writes `status` if it differs from the stored one.
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<ConfigNamespace>(&namespace);
-    // The rollout controller stores its own progress, which may be newer than what was observed.
+    // Leave out the rollout controller's fields, whose stored values may be newer than those observed.
     let own = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
         rollouts: Vec::new(),
         watch_progress: None,

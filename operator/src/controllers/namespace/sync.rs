@@ -1,4 +1,5 @@
-//! What Kubernetes shows of a declared namespace beside its settings: numbers, and its `ConfigMap`s.
+//! The sync step, which follows the declaration: reads the namespace's live status from the cluster, relays governance
+//! reviews, and writes the projected `ConfigMap`s and the webhook secrets.
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
@@ -19,7 +20,7 @@ use crate::runtime::conditions::{ConditionSpec, DeliveryReason, SCHEMA_VALID};
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
-/// Types of the conditions that are about it.
+/// The condition types that this step produces.
 pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     PROJECTED,
     DELIVERED,
@@ -29,38 +30,39 @@ pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     DELEGATED,
     FROZEN,
 ];
-/// Types of those among them that are about what stays as it is while the cluster refuses the object.
+/// The condition types that keep their value while the cluster rejects the spec, because their subject is not synced
+/// then.
 pub(super) const KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
-/// Said only of a namespace whose delegation was taken away.
+/// Condition type; present only after the namespace's delegation was removed.
 const DELEGATED: &str = "Delegated";
-/// Keys that a condition names; it says how many more there are.
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
-/// What the cluster says, and what came of the projections.
+/// The output of the sync step, from which the status is computed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncResult {
-    /// None where the cluster was not asked.
+    /// The namespace's status in the cluster; `None` if it was not read.
     pub live: Option<NamespaceStatus>,
-    /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
+    /// Whether the object is waiting for approval to claim an existing path. Until then `live` has only the pending
+    /// change.
     pub is_adopting: bool,
-    /// Whether the projections and the watch of the spec are in effect, rather than earlier ones.
+    /// Whether the spec's projections and watch are in effect, rather than earlier ones.
     pub is_spec_in_effect: bool,
-    /// None without projections.
+    /// The `Projected` condition; `None` without projections.
     pub projected: Option<ConditionSpec>,
-    /// None without rollouts or a watch.
+    /// The `Delivered` condition; `None` without rollouts or a watch.
     pub delivered: Option<ConditionSpec>,
-    /// None without webhooks.
+    /// The `WebhooksReady` condition; `None` without webhooks.
     pub webhooks: Option<ConditionSpec>,
-    /// Reviews of looser governance that the cluster refuses.
+    /// Governance reviews that the cluster rejected.
     pub refused_reviews: Vec<RefusedReview>,
-    /// The request for looser governance, while it is open.
+    /// The open publish request for a governance loosening, if any.
     pub request: Option<Box<PublishRequestView>>,
-    /// Reviews could not be relayed, because admission does not sign.
+    /// Whether reviews could not be relayed because admission cannot sign.
     pub has_unsigned_reviews: bool,
 }
 
-/// Looks, and writes the `ConfigMap`s. Only for an object that has its path, or waits for others to let it have it.
+/// Runs the sync step. Does nothing unless the object has claimed its path or is waiting for approval to do so.
 pub(super) async fn sync_namespace(
     observed: &Observed,
     result: &DeclareResult,
@@ -107,7 +109,7 @@ pub(super) async fn sync_namespace(
         let (destination, signer) = ((client, &context.answers), StampSigner::new(object, client, context));
         refused_reviews =
             match governance::relay_reviews(cache_scope, reviews, pending, destination, Some(&signer)).await {
-                // The object is tried again anyway, and its projections must not wait for admission.
+                // The object is retried anyway, and its projections must not wait for admission.
                 Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
                     has_unsigned_reviews = true;
                     status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
@@ -129,7 +131,8 @@ pub(super) async fn sync_namespace(
             ..SyncResult::adopting(live.governance, refused_reviews)
         });
     }
-    // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
+    // A rejected spec changes nothing: webhook secrets stay as they are, and the previous projections keep being
+    // updated.
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let is_spec_in_effect =
         !is_rejected && (matches!(result, DeclareResult::Declared(_)) || has_accepted_safeguards(observed));
@@ -160,8 +163,8 @@ pub(super) async fn sync_namespace(
     })
 }
 
-/// Whether the rollouts and the watch of the spec are those that the nodes have. While a spec waits for approval, or for
-/// anything else, it must not get around them.
+/// Whether the nodes have accepted the spec's rollout and watch settings. A spec that is still waiting, for approval or
+/// anything else, must not bypass the accepted ones.
 fn has_accepted_safeguards(observed: &Observed) -> bool {
     let (spec, ClusterView::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.view) else {
         return false;
@@ -173,14 +176,14 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let Ok(desired) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
         return false;
     };
-    // Before the nodes record them, stages that are in effect already stay so.
+    // Until the nodes record rollout settings, stages that are already in effect remain so.
     let status = observed.object.status.as_ref();
     let is_in_effect =
         status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&desired));
     desired == accepted || (accepted.admits_unstamped(&desired) && (is_in_effect || !observed.nodes_record_safeguards))
 }
 
-/// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.
+/// Whether `condition` reports a projection, rollout or webhook failure that a user must fix, which stalls the object.
 pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
     (condition.type_ == PROJECTED && condition.status == "False")
         || condition.reason == SECRET_NOT_READABLE
@@ -200,13 +203,13 @@ impl SyncResult {
         }
     }
 
-    /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
+    /// Whether a projection or webhook condition is false. The fix is in a `ConfigMap` or Secret that is not watched.
     pub(super) fn has_failed_condition(&self) -> bool {
         let mut conditions = [&self.projected, &self.webhooks].into_iter().flatten();
         conditions.any(|condition| condition.status == "False")
     }
 
-    /// Its conditions.
+    /// Returns the conditions for projections, delivery, webhooks, schemas, rotation, delegation and freezes.
     pub(super) fn conditions(&self) -> Vec<ConditionSpec> {
         let Some(live) = &self.live else {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Brings the secrets of webhooks from the Secrets of tenants to the nodes, which read them as files.
+//! Copies webhook credentials from tenants' Secrets into the cluster's webhooks Secret, which the nodes mount as files.
 
 use std::collections::BTreeMap;
 
@@ -22,15 +22,14 @@ use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::{Context, SECRET_READER_ROLE, role_binding_command};
 
-/// Type of the condition.
 pub(super) const WEBHOOKS_READY: &str = "WebhooksReady";
-/// Its reason where the operator lacks a right that only the owner of the Secret gives.
+/// Condition reason: the operator lacks RBAC access, which only the Secret's owner can grant.
 pub(super) const SECRET_NOT_READABLE: &str = "SecretNotReadable";
-/// Label of a Secret that may be used for webhooks: nobody gets at another one by naming it.
+/// The label that a Secret must have to be used for webhooks, so that naming an unrelated Secret cannot leak it.
 const OPT_IN_LABEL: (&str, &str) = ("confman.io/use", "webhook");
 
-/// Writes the secrets of `object` for the nodes, and says what is wrong with its webhooks, among them those that are `failing`;
-/// nothing to say where it has and had none.
+/// Syncs the webhook secrets of `object` and returns `WebhooksReady`, which also reports the `failing` deliveries.
+/// Returns `None` if there are no webhooks.
 pub(super) async fn sync_webhook_secrets(
     object: &ConfigNamespace,
     failing: &[FailingWebhook],
@@ -92,7 +91,7 @@ fn not_readable_failure(webhook: &Webhook, command: &str) -> ProjectionFailure {
     (SECRET_NOT_READABLE, message)
 }
 
-/// The file of a webhook: its name, and what is in it.
+/// Validates a webhook's Secret, and renders the name and contents of the file that the nodes read.
 fn render_secret_file(
     path: &NamespacePath,
     webhook: &Webhook,
@@ -125,8 +124,8 @@ fn render_secret_file(
         )
     };
     let entry = |entry: &str| crate::secret::text(secret, entry);
-    // The label says what it is for, and this whose it is: several teams may share a Kubernetes namespace, and a message
-    // brings the token to whatever URL its webhook has.
+    // The Secret must also name this config namespace: teams may share a Kubernetes namespace, and a delivery sends the
+    // token to whatever URL the webhook has.
     let owner = entry("namespace").and_then(|owner| NamespacePath::parse(owner.trim()).ok());
     if owner.as_ref() != Some(path) {
         let message = format!(
@@ -166,7 +165,7 @@ fn render_secret_file(
     }
 }
 
-/// Each namespace applies its own files as a field manager of its own, so that what it gives up goes.
+/// Applies `files` with a field manager unique to `object`, so that files it no longer lists are removed.
 async fn apply_secret_files(
     object: &ConfigNamespace,
     files: BTreeMap<String, ByteString>,

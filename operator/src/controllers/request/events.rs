@@ -1,4 +1,4 @@
-//! What is told about a request: each step that is new, an undo, and each review that was refused, with the actor's name.
+//! Builds a request's Events, which name the actor: one for each new step, undo and rejected review.
 
 use confman_api::principal::Principal;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
@@ -8,7 +8,7 @@ use super::status::NOT_LIVE_MESSAGE;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
-/// Everything in `new` that is not in `old`.
+/// Returns an Event for everything that `new` has and `old` lacks.
 pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
     let rejected = new
@@ -60,7 +60,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyPublished",
             format!("{actor} requested deletion of a key that does not exist: nothing has changed"),
         ),
-        // Nobody has published anything alone: it only looks so in the record.
+        // Published without approval only because the value was already live, so do not suggest a bypassed review.
         "Published" => (
             "AlreadyPublished",
             format!("{actor} requested the value that version {version} already has: nothing has changed"),
@@ -69,7 +69,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyApplied",
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE_MESSAGE}"),
         ),
-        // The leader ended it, when its time had come.
+        // The leader superseded the request when it was due to be published.
         "Superseded" if *actor == Principal::operator().to_string() => {
             let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
             (

@@ -1,4 +1,5 @@
-//! Sends the commands of a plan. Each is idempotent by the object's UID, so that none is lost or counted twice.
+//! The execute step: signs stamps and sends the plan's commands. Commands are idempotent by object UID, so retries are
+//! safe.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};
@@ -13,11 +14,11 @@ use crate::node_client::result_cache::{review_cache_key, to_refused_review};
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
-/// Violations in a status, and bytes of each of their texts.
+/// Limits on the number of schema violations in a status, and on the length of each text.
 const MAX_VIOLATIONS: usize = 50;
 const MAX_TEXT_BYTES: usize = 1024;
 
-/// Does it.
+/// Sends the commands, and re-reads the request from the cluster if any was accepted.
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
@@ -60,7 +61,7 @@ pub(super) async fn execute(
     Ok(result)
 }
 
-/// True if the cluster has taken it.
+/// Relays one review. Returns true if the cluster accepted it; records a rejection in `result` and in the cache.
 async fn relay_review(
     action: ReviewAction,
     observed: &Observed,
@@ -105,7 +106,7 @@ async fn relay_review(
     }
 }
 
-/// The verdict of a node's answer; its schema violations and denied warnings go into `done`.
+/// Classifies a node's response, and copies any schema violations and denied warnings into `result`.
 fn record_response<T>(
     response: Result<T, ClientError>,
     doing: &'static str,
@@ -118,7 +119,7 @@ fn record_response<T>(
     Ok(classify_response(response, doing)?.map(drop))
 }
 
-/// What the schema did not allow, if that is why.
+/// Extracts the schema violations from a `ValidationFailed` rejection, truncated for the status.
 fn schema_violations<T>(response: &Result<T, ClientError>) -> Vec<Violation> {
     let Err(ClientError::Refused(Rejection::ValidationFailed { violations }, _)) = response else {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Types shared by the reconcile steps: the observed state, the plan and its outcome.
+//! Types that the request controller's steps share: the observed state, the plan and its result.
 
 use confman_api::ids::RequestId;
 use confman_api::internal::{PublishRequestView, ReviewRequest, SubmitRequest, WithdrawRequest};
@@ -7,71 +7,67 @@ use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 
 use crate::node_client::result_cache::CachedResults;
 
-/// Everything that a plan is made from.
+/// The input of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
-    /// The object.
     pub object: PublishRequest,
-    /// Its UID as an id.
+    /// The request's ID in the cluster, which is the object's UID.
     pub id: RequestId,
-    /// What the cluster knows, or why it cannot be asked.
+    /// The cluster's view of the request, or why it is unavailable.
     pub view: RequestLookup,
-    /// Revision of the namespace, as last reported.
+    /// Revision of the config namespace, from its status.
     pub revision: Option<i64>,
-    /// What the cluster has answered of late.
+    /// Cached results of recent commands for this request.
     pub cached_results: CachedResults,
 }
 
-/// What the cluster knows.
+/// The result of looking up a request in its cluster.
 #[derive(Clone, Debug)]
 pub(crate) enum RequestLookup {
-    /// It was submitted.
     Found(Box<PublishRequestView>),
-    /// It was not.
     NotSubmitted,
-    /// It was made for a cluster that this one has taken the place of, and is not among what was kept.
+    /// The request was stamped for a predecessor of this cluster, and did not survive the restore or recovery.
     Lost,
-    /// It cannot be asked: reason and message.
+    /// The cluster cannot be queried yet; holds the condition's reason and message.
     Unavailable(&'static str, String),
 }
 
-/// What is to be done.
+/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
-    /// The object is going away; the sweep finds it gone.
+    /// The object is terminating; the sweep task withdraws the request afterwards.
     Deleting,
-    /// Another object must change first: reason and message.
+    /// Waiting for another object; holds the condition's reason and message.
     Wait(&'static str, String),
-    /// Nobody can do anything with this object: reason and message.
+    /// The request can never be submitted; holds the condition's reason and message.
     Stall(&'static str, String),
-    /// The cluster does not know it yet.
+    /// Submit the request, which the cluster does not have yet.
     Submit(Box<SubmitRequest>),
-    /// Each review that the cluster has not recorded.
+    /// Handle each review that the cluster has not recorded.
     Relay(Vec<ReviewAction>),
 }
 
-/// What to do about one review.
+/// What to do with one review from `status.reviews`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ReviewAction {
-    /// Tell the cluster.
+    /// Send an approval, rejection, publish or undo to the cluster.
     Review(Review, Box<ReviewRequest>),
-    /// Tell the cluster that the requester takes it back.
+    /// Send the requester's withdrawal to the cluster.
     Withdraw(Review, Box<WithdrawRequest>),
-    /// It was refused, or cannot even be sent.
+    /// Only report the review: it was rejected before, or has no valid stamp.
     Rejected(RefusedReview),
 }
 
-/// What came of it.
+/// The result of executing a plan.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RelayResult {
-    /// The request as the cluster has it afterwards.
+    /// The cluster's view of the request after the commands.
     pub request: Option<PublishRequestView>,
-    /// The submission was refused: reason and message.
+    /// Reason and message if the submission was rejected.
     pub rejection: Option<(String, String)>,
-    /// Every review that is refused.
     pub refused_reviews: Vec<RefusedReview>,
-    /// What the schema does not allow, where something was refused for that.
+    /// The schema violations that caused a rejection, if any.
     pub violations: Vec<Violation>,
-    /// The warnings that the workflow denies, where something was refused for them.
+    /// The warnings that caused a rejection because the workflow denies them, if any.
     pub warnings: Vec<Warning>,
 }

@@ -1,4 +1,4 @@
-//! What is there: the whole object, its namespace, and the cluster's view of the request.
+//! The observe step: reads the full `PublishRequest`, resolves its cluster, and looks the request up there.
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
@@ -14,17 +14,16 @@ use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
 use crate::runtime::context::Context;
 
-/// What looking brought.
+/// The result of the observe step.
 pub(super) enum Observation {
-    /// The object is gone, or another has its name.
+    /// The object was deleted, or replaced by another of the same name.
     Deleted,
-    /// Nobody can read it: why.
+    /// The object cannot be deserialized; holds the parser's error.
     Unreadable(String),
-    /// All of it, and a courier where the cluster can be reached.
+    /// The planner's input, and a client if the cluster is reachable.
     Complete(Box<Observed>, Option<OperatorClient>),
 }
 
-/// Looks.
 pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Result<Observation, Error> {
     let namespace = summary.namespace().unwrap_or_default();
     let object = if let Some(object) = cached_object(summary, context) {
@@ -78,7 +77,8 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     Ok(Observation::Complete(Box::new(observed), client))
 }
 
-/// The object as the watch brought it, where that is good enough: not if it is known to have changed since, nor after a failure.
+/// Returns the object cached from the watch, unless it is older than the operator's last write or the request is in
+/// backoff.
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
     let is_newest = context.settled.is_at_least_recorded(&uid, &summary.resource_version()?);

@@ -1,4 +1,5 @@
-//! From the object and the cluster's view to the commands that are missing. No rule about people is decided here.
+//! The plan step: compares a `PublishRequest` with the cluster's view, and decides what to submit or relay. Who may
+//! request or approve is decided by the nodes, not here.
 
 use confman_api::internal::{
     Decision, PublishRequestView, RequestState, ReviewOf, ReviewRequest, StepKind, SubmitRequest, WithdrawCause,
@@ -14,7 +15,6 @@ use super::model::{Observed, Plan, RequestLookup, ReviewAction};
 use crate::node_client::command_result::CommandResult;
 use crate::node_client::result_cache::{is_stamped_after, review_cache_key, sort_for_relay, to_refused_review};
 
-/// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.object.meta().deletion_timestamp.is_some() {
         return Plan::Deleting;
@@ -72,9 +72,9 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
                 (Some(CommandResult::Refused(reason, message)), _) => {
                     ReviewAction::Rejected(to_refused_review(review, reason, message))
                 }
-                // Why it was refused while that mattered says more than that it is too late now.
+                // Keep the original rejection, which says more than a new "too late" would.
                 (_, Some(reported)) if view.state.is_final() => ReviewAction::Rejected(reported.clone()),
-                // Sent again after a freeze, it would publish at a time that nobody chose.
+                // Resending after the freeze would publish at a time that nobody chose.
                 (_, Some(reported)) if reported.reason == FROZEN => ReviewAction::Rejected(reported.clone()),
                 (Some(CommandResult::Accepted(())) | None, _) => review_action(observed, review),
             }
@@ -82,7 +82,8 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
         .collect()
 }
 
-/// Some refusals are final for the review that they answer, but its reviewer can write a new one.
+/// Whether `refused` is the rejection of `review`. A rejected undo, or a rejection for a freeze, applies only to that
+/// exact stamp, so the reviewer can try again.
 fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
     let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
     refused.reviewer == review.reviewer
@@ -90,7 +91,7 @@ fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
         && (is_same_stamp || (review.decision != "Undo" && refused.reason != FROZEN))
 }
 
-/// True if the cluster knows of the review, and has nothing to learn from it.
+/// Whether the cluster has already recorded `review`, so that relaying it again would change nothing.
 fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     let kind = match translate::parse_decision(&review.decision) {
         Ok(Decision::Approve) => StepKind::Approved,
@@ -108,8 +109,8 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     })
 }
 
-/// False if the reviewer has to approve again, as after a right that was lost and given back: also where all that are needed count
-/// again, since only an approval decides.
+/// Whether the reviewer's recorded approval is still sufficient. False if it stopped counting, as after a lost role,
+/// and also if enough approvals count again but the request is still pending: only a new approval can complete it.
 fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal) -> bool {
     let Some(review) = &view.review else {
         return false;

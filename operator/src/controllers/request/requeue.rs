@@ -1,4 +1,4 @@
-//! When a request is reconciled again although neither its object nor the Raft log has changed.
+//! Computes when to requeue a request whose state can change with time alone, such as by a schedule or an undo window.
 
 use std::time::Duration;
 
@@ -7,19 +7,19 @@ use confman_api::internal::PublishRequestView;
 
 use crate::runtime::backoff::delay_until;
 
-/// What needs somebody's hand, or waits for people, is looked at again after this.
+/// Requeue interval for a request that is stalled or awaiting review.
 pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// The operator is not told when a descendant's freeze ends, and nothing in the Raft log marks it.
+/// Polling is needed because neither a trigger nor a log entry marks the end of a descendant's freeze.
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 
-/// The delay for a request that the cluster has as `view`; none once nothing more can happen to it.
+/// Returns the requeue delay for the request `view`, or `None` once it can no longer change.
 pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
     let before = |end: Timestamp| Some(delay_until(end, now)?.min(RESYNC_INTERVAL));
     if view.state.is_final() {
-        // In case the watch of the cluster misses an undo over HTTP.
+        // Keep polling during the undo window, in case the change stream misses an undo made over HTTP.
         return view.undo_until.filter(|_| view.undone.is_none()).and_then(before);
     }
-    // Then it may wait for something else: a freeze, or a publisher.
+    // Requeue when the hold ends, since the request may then wait for something else: a freeze, or a publisher.
     let held = view.review.as_ref().and_then(|review| review.waiting.as_ref());
     let delay = held.and_then(|held| held.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), before));
     Some(delay.unwrap_or(RESYNC_INTERVAL))

@@ -1,4 +1,4 @@
-//! Says in the object's status what the cluster says: never more, and never a review.
+//! The status step: copies the cluster's view of a request into its status. It never changes `status.reviews`.
 
 use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
 use confman_api::principal::Principal;
@@ -17,17 +17,17 @@ use crate::runtime::connect::NAMESPACE_MISSING;
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// The CRD keeps at most this many steps; a request has at most 16 approvals and a handful of others.
+/// The CRD's limit. A request has at most 16 approvals and a few other steps.
 const MAX_STEPS: usize = 64;
-/// As many subjects and violations it keeps.
+/// The CRD's limits on `eligibleApprovers` and `violations`.
 const MAX_APPROVERS: usize = 64;
 const MAX_VIOLATIONS: usize = 50;
 
-/// A request counts as applied before only where its values are not live.
+/// Message for an `AlreadyApplied` request, which by definition has values that are no longer live.
 pub(super) const NOT_LIVE_MESSAGE: &str = "its value was changed since and is not live. Reverting a PublishRequest in Git publishes nothing; \
                                    keep the value in a ConfigSet";
 
-/// The status that follows, reviews as they are; none where there is nothing to say.
+/// Computes the new status, or returns `None` if the stored one should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -44,7 +44,7 @@ pub(super) fn compute_status(
             );
             return Some(approval_unknown(observed, NAMESPACE_MISSING, message, now));
         }
-        // A cluster that cannot be asked has not forgotten what it said.
+        // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
         (Plan::Wait(reason, message), _, _) => conditions::reconciling(reason, message),
         (Plan::Stall(reason, message), _, _) => conditions::stalled(reason, message),
@@ -56,7 +56,7 @@ pub(super) fn compute_status(
         }
     };
     if result.request.is_none() {
-        // Somebody else wrote these, or an operator about another object: no cluster says so.
+        // The cluster does not know the request, so any existing fields are forged or from another object.
         clear_except_reviews(&mut next);
         next.warnings = to_status_warnings(&result.warnings);
     }
@@ -67,7 +67,7 @@ pub(super) fn compute_status(
     Some(next)
 }
 
-/// The status while a stamp of the request waits for its signature.
+/// Returns the status to write while admission cannot sign one of the request's stamps.
 pub(super) fn awaiting_signature(
     observed: &Observed,
     reason: &'static str,
@@ -85,7 +85,7 @@ pub(super) fn awaiting_signature(
     )
 }
 
-/// The status of an open request whose reviews cannot be relayed.
+/// Returns the status of an open request whose reviews cannot be relayed, with `Approved=Unknown`.
 fn approval_unknown(observed: &Observed, reason: &'static str, message: String, now: &Time) -> PublishRequestStatus {
     let mut status = observed.object.status.clone().unwrap_or_default();
     let desired = [ConditionSpec::new("Approved", "Unknown", reason, message)];
@@ -93,7 +93,7 @@ fn approval_unknown(observed: &Observed, reason: &'static str, message: String, 
     status
 }
 
-/// Whether somebody could still decide about it.
+/// Whether the request can still be reviewed or published.
 fn is_open(status: &PublishRequestStatus) -> bool {
     matches!(status.state.as_deref(), Some("PendingReview" | "Approved"))
 }
@@ -105,7 +105,8 @@ fn clear_except_reviews(status: &mut PublishRequestStatus) {
     };
 }
 
-/// What the schema did not allow when it was last asked; a refusal that is remembered is not asked about again.
+/// Returns the current schema violations, keeping the old ones while a cached rejection means that they were not
+/// rechecked.
 fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
     let is_validation_failure = |refused: &RefusedReview| refused.reason == "ValidationFailed";
     let all = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
@@ -147,13 +148,13 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     let base_versions = changed.map(|change| (change.key.to_string(), number(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
     let review = request.review.as_ref();
-    // The last one stays once the value that it was made against is no longer retained.
+    // Keep the last diff once the version that it was computed against is no longer retained.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::excerpt(&inheritance::effective_lines(request));
     }
     status.needs_admin = needs_admin(request);
-    // The cluster has none for a decided request; the last ones show what the reviewers saw.
+    // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
     }
@@ -169,7 +170,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
 }
 
-/// Approvals that count and that are needed: by the rules of now, or of when it was decided.
+/// Returns the counted and required approvals: under the current rules while open, else as of the decision.
 fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
     match &request.review {
         Some(review) if !request.state.is_final() => (review.approvals_counted.len(), review.approvals_needed),
@@ -177,7 +178,7 @@ fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
     }
 }
 
-/// Waiting for people is not `Reconciling`: tools that wait for that would time out.
+/// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, which would make tools time out.
 fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     let accepted = |message: String| ConditionSpec::new("Accepted", "True", "Submitted", message);
     let last = request.steps.last();
@@ -205,7 +206,7 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
         }
         RequestState::Rejected => conditions::stalled("Rejected", closed_by("rejected by")),
         RequestState::Withdrawn => conditions::stalled("Withdrawn", closed_by("withdrawn by")),
-        // Manifests that stay in Git are applied again and again: nothing is wrong with the object.
+        // Manifests in Git are reapplied repeatedly, so this is `Ready` rather than an error.
         RequestState::Superseded if request.is_already_applied() => {
             let mut desired = conditions::ready("AlreadyApplied", already_applied_message(request));
             desired.push(ConditionSpec::new(
@@ -216,7 +217,7 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
             ));
             desired
         }
-        // The leader ended it, when its time had come.
+        // The leader superseded the request when it was due to be published.
         RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::operator()) => {
             conditions::stalled("Superseded", last.comment.clone().unwrap_or_default())
         }
@@ -230,7 +231,7 @@ fn needs_admin(request: &PublishRequestView) -> bool {
     !request.state.is_final() && request.review.as_ref().is_some_and(|review| review.needs_admin)
 }
 
-/// Why approving an open request would publish nothing.
+/// Returns why approving this open request would publish nothing, if it is outdated.
 fn outdated_message(request: &PublishRequestView) -> Option<String> {
     let review = request.review.as_ref()?;
     if let Some(last) = review.last_version.filter(|last| *last != request.base_version) {
@@ -255,7 +256,7 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
     })
 }
 
-/// What an open request waits for.
+/// Returns the `Approved` condition of an open request, which says what it is waiting for.
 fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
@@ -325,8 +326,8 @@ fn already_applied_message(request: &PublishRequestView) -> String {
     )
 }
 
-/// Writes it, if it is not there already, over the object as it was `read`. Gives the version of the object that shows it and
-/// nothing new by anybody else.
+/// Writes `status` if it changed. Returns the new resource version, or `None` if another writer modified the object
+/// after `read_version`.
 pub(super) async fn write(
     summary: &RequestSummary,
     read_version: Option<String>,
@@ -334,13 +335,13 @@ pub(super) async fn write(
     context: &Context,
 ) -> Result<Option<String>, Error> {
     let namespace = summary.namespace().unwrap_or_default();
-    // The answer of the API server is not parsed further than the watch is: it may be too deep.
+    // Parse the response only as a summary, since the full object may be nested too deeply.
     let api = context.namespaced_api::<RequestSummary>(&namespace);
     patch::status_with_version(&api, summary, read_version, old, status).await
 }
 
-/// The status of an object that nobody can read. Always the same one: what is there already cannot be read either, and a
-/// status that changes each time would wake the controller each time.
+/// Returns the status for an object that cannot be deserialized. It must be deterministic: the stored status cannot be
+/// read for comparison, and a differing write would trigger the controller forever.
 pub(super) fn unreadable(summary: &RequestSummary, why: &str) -> PublishRequestStatus {
     let message = format!("the object cannot be read: {why}. Delete it; admission refuses such objects where it runs");
     let generation = summary.meta().generation;

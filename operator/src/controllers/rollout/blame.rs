@@ -1,4 +1,4 @@
-//! Decides whether a failure is the fault of a change, and which requests are undone for it.
+//! Decides whether a failure was caused by a change, and which requests to undo for it.
 
 use confman_api::projection::Publication;
 use confman_crds::{DeliveryState, WorkloadStatus};
@@ -6,17 +6,17 @@ use confman_crds::{DeliveryState, WorkloadStatus};
 use super::facts::{Step, Workload};
 use super::health::other_cause;
 
-/// Why a failure undoes nothing, although pods ran the change.
+/// Why nothing is undone when an earlier change already failed here and is still in effect.
 pub(super) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
 
 /// A failed workload or check.
 pub(super) struct HealthFailure {
     pub(super) message: String,
-    /// Why it is no evidence against the change.
+    /// An explanation other than the change. If set, the failure is not blamed on the change.
     pub(super) other_cause: Option<&'static str>,
 }
 
-/// The failure among `statuses` and `failed_check`. One that the change caused comes first.
+/// Picks one failure from `statuses` and `failed_check`, preferring one that the change caused.
 pub(super) fn find_failure(
     statuses: &[WorkloadStatus],
     workloads: &[Result<&Workload, String>],
@@ -36,7 +36,7 @@ pub(super) fn find_failure(
         ),
         other_cause: other_cause(status, workload),
     });
-    // A metric cannot tell the change from a new image in any of the workloads.
+    // A metric cannot distinguish the change from a new image in any of the workloads.
     let check = failed_check.map(|message| HealthFailure {
         message,
         other_cause: pairs
@@ -46,8 +46,8 @@ pub(super) fn find_failure(
     failed.chain(check).min_by_key(|failure| failure.other_cause.is_some())
 }
 
-/// The message of a failure with `cause`, and the IDs of the requests to undo for it, newest first. `suspects` are oldest
-/// first; only those of the namespace `own` are undone, and none if there is an `excuse`.
+/// Returns the failure message and the IDs of the requests to undo, newest first. `suspects` must be oldest first. Only
+/// those of the namespace `own_path` are undone, and none if there is an `exemption`.
 pub(super) fn select_undos<'a>(
     cause: String,
     exemption: Option<&str>,
@@ -68,7 +68,7 @@ pub(super) fn select_undos<'a>(
     }
 }
 
-/// The undos that are still to be sent. One whose publication the nodes no longer list is dropped from `pending`.
+/// Returns a step for each pending undo, and drops from `pending` those whose publication the nodes no longer list.
 pub(super) fn undo_steps(pending: &mut Vec<String>, cause: Option<&String>, publications: &[Publication]) -> Vec<Step> {
     let undo = |id: &String| {
         let mut changes = publications.iter().filter(|found| !found.is_undo);
@@ -83,7 +83,7 @@ pub(super) fn undo_steps(pending: &mut Vec<String>, cause: Option<&String>, publ
     pending.iter().filter_map(undo).collect()
 }
 
-/// Records the nodes' answer to the undo of the request `id`.
+/// Removes `id` from the pending undos, and appends the nodes' `rejection`, if any, to the failure message.
 pub(super) fn record_undo(pending: &mut Vec<String>, failure: &mut Option<String>, id: &str, rejection: Option<&str>) {
     let Some(position) = pending.iter().position(|pending| pending == id) else {
         return;

@@ -1,7 +1,7 @@
-//! Decides from Prometheus results whether a change is healthy.
+//! Evaluates the Prometheus checks of a stage or watch.
 //!
-//! Only consecutive breaches of a check that passed before the change are evidence against it. Missing data, errors and
-//! checks that were failing already block instead.
+//! A change is blamed only for consecutive breaches of a check that passed before it. Missing data, errors and checks
+//! that were already failing block the rollout instead.
 
 use std::collections::BTreeMap;
 
@@ -14,29 +14,28 @@ use super::facts::{Actions, Facts, elapsed_or_start, parse_time, to_duration};
 use super::health::{HealthSignal, RECOVERY_PERIOD, grace_period};
 use crate::runtime::prometheus::Query;
 
-/// Time between two evaluations of a check.
 const EVALUATION_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
-/// Consecutive breaches that fail a check.
+/// A check fails after this many consecutive breaches.
 const MAX_BREACHES: i32 = 3;
-/// Interruptions from which a check that never fails is reported as blocking.
+/// A check that recovers from this many interruptions without ever failing is reported as blocking.
 const FLAPPING_THRESHOLD: i32 = 3;
-/// How far before a change a breach counts as failing already.
+/// A breach within this window before a change means that the check was already failing.
 const BASELINE_WINDOW: SignedDuration = SignedDuration::from_mins(1);
-/// How long a check may give no result before that breaks the soak, and an error before it blocks.
+/// How long a check may have no result before the soak restarts, and an error before it is reported as blocking.
 const NO_RESULT_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(20);
-/// A longer time between two evaluations, as when the operator was down, breaks the soak.
+/// A longer gap between two evaluations, as when the operator was down, restarts the soak.
 const MAX_EVALUATION_GAP: SignedDuration = SignedDuration::from_mins(1);
 
-/// What all checks of a stage or watch say.
+/// The combined result of all checks of a stage or watch.
 pub(super) struct ChecksOutcome {
     pub(super) signal: HealthSignal,
-    /// The evidence against the change.
+    /// Describes the first check that failed because of the change.
     pub(super) failure: Option<String>,
-    /// Why a person has to act.
+    /// Describes the first check that cannot pass until a user acts.
     pub(super) blocked: Option<String>,
 }
 
-/// Evaluates those of `rules` that are due, for a change that pods got at `started`.
+/// Evaluates the `rules` that are due, for a change that reached the pods at `started`.
 pub(super) fn assess_checks(
     statuses: &mut Vec<CheckStatus>,
     rules: &BTreeMap<String, CheckRule>,
@@ -73,7 +72,7 @@ pub(super) fn assess_checks(
     outcome
 }
 
-/// Whether one of `rules` would count as failing before a change that pods got now. Until that is known, it may.
+/// Whether any of `rules` is breached in the baseline window for a change made now. True until the samples are read.
 pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
     let mut is_failing = false;
     for rule in rules.values() {
@@ -91,7 +90,7 @@ pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &F
     is_failing
 }
 
-/// Prometheus keeps the past, so the baseline can be read at any time after the change.
+/// Returns the query for the window before `started`. Prometheus keeps history, so it can run at any later time.
 fn baseline_query(rule: &CheckRule, started: Timestamp) -> Query {
     Query {
         promql: rule.query.clone(),
@@ -100,7 +99,7 @@ fn baseline_query(rule: &CheckRule, started: Timestamp) -> Query {
     }
 }
 
-/// The result of `query`; none until the controller has read it.
+/// Returns the result of `query`, or requests it in `actions` and returns `None` if it has not been read yet.
 fn get_or_request_samples<'a>(
     query: Query,
     facts: &'a Facts,
@@ -111,7 +110,7 @@ fn get_or_request_samples<'a>(
     found
 }
 
-/// The status of a check; a new one if its rule has changed.
+/// Returns the stored status of a check, or a fresh one if its query or threshold has changed.
 fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> CheckStatus {
     let threshold = rule.threshold.to_string();
     let is_same = |it: &&CheckStatus| it.name == name && it.query == rule.query && it.threshold == threshold;
@@ -123,7 +122,7 @@ fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> Ch
     })
 }
 
-/// Records the check's result if it is due. The signal is about the evaluation itself, not about its result.
+/// Evaluates the check if it is due. The returned signal says whether evaluation was continuous, not whether it passed.
 fn evaluate(
     status: &mut CheckStatus,
     rule: &CheckRule,
@@ -166,7 +165,7 @@ fn evaluate(
 }
 
 fn record_result(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
-    // A ratio without traffic is NaN.
+    // Ignore NaN, which a ratio yields when there is no traffic.
     let values = result.iter().flatten().copied().filter(|value| !value.is_nan());
     let worst = match rule.threshold {
         Threshold::Max(_) => values.reduce(f64::max),
@@ -223,7 +222,7 @@ fn failure_message(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
 }
 
 fn blocked_message(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {
-    // New pods have no rate until their second scrape, and a fix takes a moment to show.
+    // Allow a grace period: new pods have no rate until their second scrape, and a fix takes time to show.
     let is_overdue = lasted > grace_period(deadline);
     let what = match status.state {
         CheckState::Error if lasted >= NO_RESULT_GRACE_PERIOD => {

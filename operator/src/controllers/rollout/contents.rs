@@ -1,4 +1,5 @@
-//! Keeps each stage's `ConfigMap`, and the snapshots that it is restored from, equal to the content that the status names.
+//! Plans the `ConfigMap` writes that give each stage the content recorded in the status, and keep snapshots to restore
+//! from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +13,10 @@ use crate::controllers::config_map::plan::{
 };
 use crate::controllers::config_map::snapshot_name;
 
-/// The reason of trouble that does not stop a rollout.
+/// Condition reason: a stage's content has no intact copy left. This does not block the rollout.
 pub(super) const CONTENT_LOST: &str = "ContentLost";
 
-/// The log index of each content that `status` names, by digest.
+/// Maps the digest of each content that `status` references to its log index.
 fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
     let good = status.last_good.iter().filter(|good| !good.digest.is_empty());
     let stages = status.stages.iter().map(|stage| (&stage.digest, stage.revision));
@@ -25,7 +26,7 @@ fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
         .collect()
 }
 
-/// The snapshots that `status` needs.
+/// Returns the names of the snapshots that `status` needs.
 pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
     let digests = referenced_contents(status).into_keys();
     digests
@@ -33,15 +34,16 @@ pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
         .collect()
 }
 
-/// All content at hand, by its computed digest: an edited `ConfigMap` is the copy of nothing.
+/// Indexes the live and stored contents by their computed digest, so that an edited `ConfigMap` is never taken for a
+/// copy.
 pub(super) fn available_contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
     let stored = observed.config_maps.values().map(to_projection);
     let all = stored.chain([observed.live.clone()]);
     all.map(|files| (content_digest(&files), files)).collect()
 }
 
-/// The writes that give each `ConfigMap` the content that `status` names. Snapshots come first, since a stage's `ConfigMap`
-/// may hold the only copy.
+/// Plans the writes that give each `ConfigMap` its content from `status`. Snapshots come first, since a stage's
+/// `ConfigMap` may hold the only copy.
 pub(super) fn plan_writes(
     observed: &Observed<'_>,
     status: &RolloutStatus,

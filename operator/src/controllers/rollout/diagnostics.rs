@@ -1,4 +1,4 @@
-//! Adds to a workload the causes that Kubernetes reports only in Events: volumes, networks, probes and refused pods.
+//! Enriches a workload with causes that Kubernetes reports only in Events: volumes, networking, probes and denied pods.
 
 use k8s_openapi::api::core::v1::Event;
 use kube::Api;
@@ -7,7 +7,7 @@ use kube::api::ListParams;
 use super::facts::{Pod, PodState, Workload};
 use super::pod::with_detail;
 
-/// Warnings about a pod whose containers cannot be created.
+/// Reasons of Events about a pod whose containers cannot be created.
 const STARTUP_FAILURE_REASONS: [&str; 5] = [
     "FailedMount",
     "FailedAttachVolume",
@@ -16,10 +16,11 @@ const STARTUP_FAILURE_REASONS: [&str; 5] = [
     "NetworkNotReady",
 ];
 
-/// Explains one waiting pod, one that has exited, and missing ones. Events are a help, so a failure to read them is ignored.
+/// Adds causes for one waiting pod, one exited pod and any missing pods. Best effort: a failure to list Events is
+/// ignored.
 pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api<Event>) {
     let pods = workload.pods.as_deref_mut().unwrap_or_default();
-    // The newest one has the content that is rolled out.
+    // Newest first, since that pod has the content that is being rolled out.
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.created_at));
     if let Some(pod) = pods.iter_mut().find(|pod| pod.state == PodState::Waiting) {
         explain_waiting(pod, &list_events(events, &pod.uid).await);
@@ -39,7 +40,7 @@ pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api
     }
 }
 
-/// The Events about an object, oldest first.
+/// Lists the Events about the object `uid`, oldest first.
 async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
     let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
     let found = events.list(&about).await;
@@ -57,14 +58,15 @@ fn explain_waiting(pod: &mut Pod, events: &[Event]) {
     if let Some(event) = events.iter().rfind(|event| has_reason(event, &STARTUP_FAILURE_REASONS)) {
         let cause = with_detail(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
         pod.message = format!("{}: {cause}", pod.message);
-        // The counterpart, for `items` of a volume, of a missing key in `env`.
+        // A key missing from a volume's `items` is the change's fault, just like a key missing from `env`.
         if cause.contains("configmap references non-existent config key") {
             pod.state = PodState::Crashing;
         }
     }
 }
 
-/// The output of a probe is left out: it may quote secrets, and this goes into the audit log.
+/// Notes which probe killed the container. The probe's output is omitted: it may quote secrets, and this is audit
+/// logged.
 fn explain_exit(pod: &mut Pod, events: &[Event]) {
     let kills = events.iter().filter(|event| has_reason(event, &["Killing"]));
     let messages: Vec<_> = kills.filter_map(|event| event.message.as_deref()).collect();

@@ -1,4 +1,4 @@
-//! The Kubernetes Events that follow from a change of progress.
+//! Builds the Kubernetes Events for a change in the progress of a rollout or watch.
 
 use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
 
@@ -14,7 +14,7 @@ fn event(reason: &str, action: String, note: String) -> EventSpec {
     }
 }
 
-/// One for each stage that has begun, failed, passed or returned, and for a rollout that is blocked or has finished.
+/// Returns an Event for each stage that started, failed, passed or was restored, and for a blocked or finished rollout.
 pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<EventSpec> {
     let (name, revision) = (&new.config_map_name, new.revision);
     let mut events = Vec::new();
@@ -51,7 +51,7 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
     events
 }
 
-/// One for a watch that has failed or is blocked.
+/// Returns an Event if the watch has newly failed or become blocked.
 pub(super) fn watch_event(old: &WatchProgress, new: &WatchProgress) -> Option<EventSpec> {
     let action = format!("Watch revision {}", new.revision);
     if let (Some(failure), None) = (&new.failure, &old.failure) {

@@ -1,4 +1,4 @@
-//! Stores the progress of a rollout or watch, and then takes its steps.
+//! The execute step: stores the progress of a rollout or watch, and then performs its steps.
 
 use std::collections::BTreeSet;
 
@@ -26,12 +26,12 @@ use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::{Context, EventSpec, ROLLOUT_ROLE};
 
-/// Owner of the restart annotation, and of nothing else.
+/// A field manager that owns only the restart annotation.
 const RESTART_FIELD_MANAGER: &str = "confman-rollout";
-/// The nodes take 2 KiB.
+/// The nodes accept at most 2 KiB.
 const MAX_CAUSE_BYTES: usize = 2000;
 
-/// Stores `status`, and takes the `steps` of a rollout.
+/// Stores `status` and performs the `steps` of a rollout, storing the status again after each.
 pub(super) async fn execute_rollout(
     owner: &RolloutOwner<'_>,
     observed: &Observed<'_>,
@@ -48,7 +48,7 @@ pub(super) async fn execute_rollout(
     let mut is_denied = false;
     for step in steps {
         match step {
-            // Pods would restart with the wrong content. An undo needs no ConfigMap.
+            // After a denied write, pods would restart with the wrong content. An undo can still proceed.
             Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => {}
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
@@ -82,8 +82,8 @@ pub(super) async fn execute_rollout(
     Ok(())
 }
 
-/// Deletes the snapshots and stage `ConfigMap`s that the rollouts `before` had, and that neither those `after` nor a plain
-/// projection has.
+/// Deletes the snapshots and stage `ConfigMap`s that the rollouts used `before`, and that neither those `after` nor a
+/// plain projection uses.
 pub(super) async fn delete_unused(
     owner: &RolloutOwner<'_>,
     before: &[RolloutStatus],
@@ -103,13 +103,13 @@ pub(super) async fn delete_unused(
     if previous.is_subset(&in_use) {
         return Ok(());
     }
-    // Also snapshots that were left when the operator stopped just here.
+    // Also delete snapshots that were left behind when the operator stopped at this point.
     let is_stale = |name: &str| before.iter().any(|it| is_snapshot_name(&it.config_map_name, name));
     let is_unused = |name: &str| !in_use.contains(name) && (previous.contains(name) || is_stale(name));
     config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
 
-/// Stores `next`, and takes the `steps` of a watch, which restarts nothing.
+/// Stores `next` and performs the `steps` of a watch, which are only undos.
 pub(super) async fn execute_watch(
     owner: &RolloutOwner<'_>,
     old: &WatchProgress,
@@ -136,11 +136,12 @@ pub(super) async fn execute_watch(
     Ok(())
 }
 
-/// Why the API server does not let `what` be restarted. That holds up neither other workloads nor an undo.
+/// Returns a message if the API server denied restarting `target`. That is no error, so other workloads and undos
+/// proceed.
 fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
     match response {
         Ok(()) => Ok(None),
-        // It was replaced meanwhile.
+        // The object was deleted or replaced meanwhile.
         Err(kube::Error::Api(response)) if matches!(response.code, 404 | 409) => Ok(None),
         Err(kube::Error::Api(response)) if matches!(response.code, 400 | 403 | 422) => {
             let message = format!(
@@ -190,7 +191,7 @@ async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context)
         .map(drop)
 }
 
-/// Undoes a request, and says so on `owner`. Gives the nodes' reason if they refuse.
+/// Asks the nodes to undo a request, and publishes an Event. Returns the nodes' message if they reject the undo.
 async fn undo_request(
     owner: &RolloutOwner<'_>,
     id: &RequestId,
@@ -225,7 +226,7 @@ async fn undo_request(
         action: format!("Undo {id}"),
         note,
     };
-    // A request that is undone gets its Event from its own controller.
+    // After a successful undo, the request controller publishes the request's Event.
     if let Some(request) = request.filter(|_| rejection.is_some()) {
         context.publish_event(request.as_ref(), event.clone()).await;
     }

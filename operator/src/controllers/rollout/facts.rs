@@ -1,7 +1,7 @@
-//! What rollouts and watches know about workloads and metrics, and what they decide to do.
+//! The input ([`Facts`]) and output ([`Actions`]) of the rollout and watch planners.
 //!
-//! Pods and metrics are expensive to read, so a plan names those that it lacks as [`MissingFacts`]. The controller reads them and
-//! plans again, until a plan needs nothing more.
+//! Pods and metrics are expensive to read, so a plan lists those that it lacks as [`MissingFacts`]. The controller
+//! reads them and plans again, until nothing is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,45 +14,45 @@ use jiff::{SignedDuration, Timestamp};
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::runtime::prometheus::Query;
 
-/// Workloads and metrics at one moment.
+/// The state of the workloads and metrics at one point in time.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     /// Each workload that exists, or why it cannot be read.
     pub(super) workloads: BTreeMap<WorkloadRef, Result<Workload, String>>,
-    /// The values of each query, or why Prometheus gave none.
+    /// The sample values of each Prometheus query, or its error.
     pub(super) samples: BTreeMap<Query, Result<Vec<f64>, String>>,
     pub(super) now: Timestamp,
 }
 
-/// A `Deployment`, StatefulSet or `DaemonSet`.
+/// The fields of a `Deployment`, `StatefulSet` or `DaemonSet` that rollouts need.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Workload {
     pub(super) uid: String,
-    /// The `ConfigNamespace` that it lets restart it.
+    /// The `ConfigNamespace` that the opt-in annotation allows to restart this workload.
     pub(super) opt_in: Option<String>,
-    /// The `ConfigMap`s that its pods use.
+    /// The `ConfigMap`s that the pod template references.
     pub(super) config_maps: BTreeSet<String>,
-    /// The restart annotation of its pod template.
+    /// The restart annotation of the pod template.
     pub(super) restart: Option<String>,
-    /// Digest of its pod template, without what only restarts it.
+    /// Digest of the pod template, excluding annotations and variables that only force a restart.
     pub(super) template_digest: String,
-    /// Why it does not replace all of its pods by itself, and the fix.
+    /// Why the workload does not replace all of its pods by itself (paused, `OnDelete` or partitioned), with the fix.
     pub(super) update_blocker: Option<&'static str>,
-    /// Why its controller cannot create pods.
+    /// Why the workload's controller cannot create pods.
     pub(super) create_error: Option<String>,
-    /// Seconds that a hanging container takes to be killed twice by its liveness probe.
+    /// Seconds until the liveness probe would have killed a hung container twice; 0 without a probe.
     pub(super) liveness_seconds: u32,
-    /// Whether the counts describe its present spec.
+    /// Whether the workload's controller has observed the current generation, so that the counts are valid.
     pub(super) is_observed: bool,
     pub(super) desired: i32,
     pub(super) total: i32,
     pub(super) updated: i32,
     pub(super) available: i32,
-    /// Label selector of its pods.
+    /// Label selector of the pods.
     pub(super) selector: String,
-    /// None until they are listed.
+    /// `None` until a plan has asked for the pods and they were listed.
     pub(super) pods: Option<Vec<Pod>>,
-    /// Those that have ended as [`PodState::Evicted`], and are not among `pods`.
+    /// The pods in the state [`PodState::Evicted`], which are not included in `pods`.
     pub(super) evicted: Vec<Pod>,
 }
 
@@ -62,65 +62,65 @@ impl Workload {
     }
 }
 
-/// A pod of a workload.
+/// The fields of a workload's pod that health assessment needs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pod {
     pub(super) name: String,
     pub(super) uid: String,
-    /// Its restart annotation.
+    /// The restart annotation, which identifies the content that the pod was created for.
     pub(super) restart: Option<String>,
     pub(super) state: PodState,
-    /// Why it is in that state, unless it is ready.
+    /// Explains `state`; empty if the pod is ready.
     pub(super) message: String,
-    /// Its `Ready` condition. A crash-looping pod has it now and then.
+    /// The `Ready` condition, which is intermittently true even for a crash-looping pod.
     pub(super) is_ready: bool,
     pub(super) created_at: Timestamp,
-    /// When its readiness last changed, a container last started or exited, or its deletion began.
+    /// The latest readiness change, container start or container exit, or the start of deletion.
     pub(super) changed_at: Timestamp,
-    /// The last exit of one of its containers.
+    /// The most recent exit of any container.
     pub(super) last_exit: Option<ContainerExit>,
 }
 
-/// Only `Starting`, `LostReadiness`, `Crashing` and `Evicted` say anything about the configuration that a pod runs.
+/// A pod's health. Only `Starting`, `LostReadiness`, `Crashing` and `Evicted` can be blamed on its configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum PodState {
-    /// It lacks a node, an image, a volume, a network or a readiness gate.
+    /// The pod is waiting for a node, an image, a volume, a network or a readiness gate.
     #[default]
     Waiting,
-    /// A container runs, and has not been ready yet.
+    /// A container is running but has never been ready.
     Starting,
     Ready,
     LostReadiness,
-    /// A container crash-loops, or lacks a `ConfigMap` key.
+    /// A container is crash-looping, or references a missing `ConfigMap` key.
     Crashing,
-    /// It has exceeded a storage limit of its own, rather than its node running short.
+    /// The pod exceeded its own storage limit. Evictions for node pressure do not count.
     Evicted,
     Terminating,
 }
 
-/// How a container ended.
+/// The termination of one run of a container.
 #[derive(Clone, Debug)]
 pub(super) struct ContainerExit {
-    /// When that run of it began, and so read its configuration.
+    /// When that run started, and therefore read its configuration.
     pub(super) started_at: Timestamp,
     pub(super) message: String,
 }
 
-/// Facts that a plan lacked.
+/// The pod lists and queries that must be read before a plan is final.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct MissingFacts {
     pub(super) pods: BTreeSet<WorkloadRef>,
     pub(super) queries: BTreeSet<Query>,
 }
 
-/// What follows from a plan, besides its status.
+/// What a plan asks the controller to do, apart from storing the new status.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actions {
-    /// Taken in order, after the status is stored.
+    /// Performed in order, after the status is stored.
     pub(super) steps: Vec<Step>,
-    /// Unless this is empty, the plan is only a draft.
+    /// If this is not empty, the plan is discarded and computed again with these facts.
     pub(super) missing: MissingFacts,
-    /// When to reconcile again: workloads, pods and metrics are polled.
+    /// Delay until the next reconcile. Workloads, pods and metrics are polled rather than watched.
     pub(super) requeue: Option<Duration>,
 }
 
@@ -129,7 +129,7 @@ impl Actions {
         self.requeue = Some(self.requeue.map_or(delay, |earlier| earlier.min(delay)));
     }
 
-    /// Asks for the pods of `workload`, unless they are listed.
+    /// Requests the pods of `workload` unless they have been listed.
     pub(super) fn request_pods(&mut self, name: &WorkloadRef, workload: &Workload) {
         if workload.pods.is_none() {
             self.missing.pods.insert(name.clone());
@@ -142,13 +142,13 @@ impl Actions {
 pub(super) enum Step {
     /// Write a stage's `ConfigMap` or a snapshot.
     Write(ConfigMapWrite),
-    /// Set the restart annotation of a pod template.
+    /// Restart a workload by setting the restart annotation on its pod template.
     Restart {
         workload: WorkloadRef,
         uid: String,
         restart: String,
     },
-    /// Delete an unready pod with abandoned content, for which its StatefulSet would wait forever.
+    /// Delete an unready pod that has abandoned content, which its `StatefulSet` would otherwise wait for forever.
     DeletePod {
         workload: WorkloadRef,
         name: String,
@@ -162,17 +162,17 @@ pub(super) enum Step {
     },
 }
 
-/// A log index as the status stores it.
+/// Converts a log index to the signed integer that the status stores.
 pub(super) fn to_revision(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
-/// A time of the status.
+/// Parses an optional timestamp from the status.
 pub(super) fn parse_time(text: Option<&String>) -> Option<Timestamp> {
     text?.parse().ok()
 }
 
-/// The time since `start`, which becomes `now` if it is unset.
+/// Returns the time since `start`, first setting it to `now` if it is unset.
 pub(super) fn elapsed_or_start(start: &mut Option<String>, now: Timestamp) -> SignedDuration {
     let since = parse_time(start.as_ref()).unwrap_or(now);
     *start = Some(since.to_string());

@@ -1,6 +1,7 @@
-//! Decides from the pods of a workload whether a change is healthy there.
+//! Assesses from a workload's pods whether a change is healthy there.
 //!
-//! A workload fails only on evidence from a pod that ran the change. Whatever keeps pods from running blocks it instead.
+//! A workload fails only on evidence from a pod that ran the change. Anything that keeps pods from running blocks it
+//! instead.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -11,41 +12,41 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::facts::{Actions, Pod, PodState, Workload, elapsed_or_start, parse_time, to_duration};
 
-/// Restarts and losses of readiness at which a workload fails.
+/// A workload fails after this many restarts or losses of readiness.
 const MAX_INTERRUPTIONS: i32 = 3;
-/// Pods that lose readiness within this time of each other count as one interruption.
+/// Pods that lose readiness within this window count as one interruption.
 const INTERRUPTION_WINDOW: SignedDuration = SignedDuration::from_secs(30);
-/// How long an obstacle may last before it is reported as blocking: adding a node takes about this long.
+/// How long pods may be unable to run before that is reported as blocking. Adding a node takes about this long.
 const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
-/// A pod that is unready for no longer than this does not make its workload unhealthy.
+/// A pod may be unready for this long without making its workload unhealthy.
 const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
-/// Time between two polls of pods that are being replaced.
+/// Poll interval while pods are being replaced.
 const ROLLING_POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// Time between two polls of pods that soak or bake.
+/// Poll interval during a soak or bake.
 pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a failure must be gone before it is cleared: a crash-looping pod is ready now and then.
+/// How long a failure must stay absent before it is cleared, since a crash-looping pod is intermittently ready.
 pub(super) const RECOVERY_PERIOD: Period = Period::from_secs(60);
 
-/// Stands for each workload while none of them exists: Argo CD and Flux install an application only once its configuration is
-/// healthy.
+/// Placeholder for every workload while none of them exists. The rollout must pass then, because Argo CD and Flux
+/// install an application only once its configuration is healthy.
 pub(super) static NOT_INSTALLED: LazyLock<Workload> = LazyLock::new(|| Workload {
     is_observed: true,
     pods: Some(Vec::new()),
     ..Workload::default()
 });
 
-/// What an observation means for the clock of a soak or bake. The worst of several counts.
+/// The effect of one observation on the timer of a soak or bake. Ordered so that `max` yields the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum HealthSignal {
     Healthy,
-    /// The clock keeps running, but neither starts nor ends.
+    /// A running timer continues, but cannot start or complete.
     Unconfirmed,
-    /// The clock starts anew.
+    /// The timer is reset.
     Unhealthy,
 }
 
 impl HealthSignal {
-    /// Updates the clock that runs `since`, and tells whether it has now run for `period`.
+    /// Updates the timer that started at `since`, and returns whether it has now run for `period`.
     pub(super) fn advance_timer(
         self,
         period: Period,
@@ -68,18 +69,18 @@ impl HealthSignal {
     }
 }
 
-/// Which pods run a change, and how long they may take.
+/// Selects the pods that run a change, and sets their readiness deadline.
 pub(super) struct ChangeScope<'a> {
-    /// The restart annotation of those pods; none if all pods run it.
+    /// The restart annotation of the pods that run the change; `None` if all pods do.
     pub(super) restart: Option<&'a str>,
-    /// Whether a pod without that annotation ran the change too, in a container that started again.
+    /// Whether a pod without that annotation has run the change too, because one of its containers restarted.
     pub(super) has_reloaded: &'a dyn Fn(&Pod) -> bool,
     pub(super) deadline: Period,
     pub(super) now: Timestamp,
 }
 
 impl ChangeScope<'_> {
-    /// The pods of `workload` that have the change and are not being deleted.
+    /// Returns the pods of `workload` that run the change and are not terminating.
     pub(super) fn pods<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
         let pods = workload.pods().iter().filter(|pod| self.has_change(pod));
         pods.filter(|pod| pod.state != PodState::Terminating).collect()
@@ -94,12 +95,12 @@ impl ChangeScope<'_> {
     }
 }
 
-/// How long something that is no fault of the change may last before it blocks.
+/// Returns how long a problem that the change did not cause may last before it is reported as blocking.
 pub(super) fn grace_period(deadline: Period) -> SignedDuration {
     to_duration(deadline.min(BLOCKED_GRACE_PERIOD))
 }
 
-/// The status of the workload `name` among `all`, or a new one.
+/// Returns the stored status of the workload `name`, or a fresh one.
 pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
     let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
     found.cloned().unwrap_or_else(|| WorkloadStatus {
@@ -121,18 +122,18 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
     })
 }
 
-/// Forgets what the pods did with the previous content.
+/// Clears the pod history that was recorded for the previous content.
 pub(super) fn reset(status: &mut WorkloadStatus) {
     (status.interruptions, status.interrupted_at, status.ready_pods) = (0, None, None);
     (status.unready_since, status.crash_loop) = (None, None);
 }
 
-/// Whether `pod` is unwell by its own doing.
+/// Whether `pod` is crash-looping, or running but unready beyond the grace period.
 pub(super) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
     pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed_at) > UNREADY_GRACE_PERIOD)
 }
 
-/// Whether no other rollout is under way, and a failure from now on would be new.
+/// Whether `workload` is fully updated, up and has no failing pod, so that a later failure would be new.
 pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
     is_fully_updated(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
 }
@@ -145,7 +146,7 @@ pub(super) fn is_down(workload: &Workload) -> bool {
     workload.desired > 0 && !workload.pods().iter().any(|pod| pod.state == PodState::Ready)
 }
 
-/// Why a failure of `workload` says nothing about the change.
+/// Returns an explanation other than the change for a failure of `workload`, if there is one.
 pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
     if !status.was_healthy {
         Some("the workload was unhealthy before")
@@ -156,7 +157,7 @@ pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Optio
     }
 }
 
-/// Records a workload in which no change is watched.
+/// Updates `status` for a workload in which no change is being monitored.
 pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
     let crash_loop = status.crash_loop.take();
     reset(status);
@@ -175,7 +176,7 @@ pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workloa
     (status.template, status.denial) = (None, None);
 }
 
-/// Updates `status` from the pods of `workload`, or from why it is unusable.
+/// Updates `status` from the pods of `workload`, or from why it is unusable, and returns the signal for the soak timer.
 pub(super) fn assess_workload(
     status: &mut WorkloadStatus,
     workload: Result<&Workload, &String>,
@@ -225,7 +226,7 @@ pub(super) fn assess_workload(
     (status.state, status.unready_since) = (State::Soaking, None);
     status.message = no_replicas_message(workload).or(restarted);
     if !was_soaking && !pods.is_empty() {
-        // The clock starts with the next observation, so that it never spans the break.
+        // Start the timer at the next observation, so that it never spans the interruption.
         actions.requeue_within(Duration::ZERO);
         HealthSignal::Unhealthy
     } else if pods.iter().any(|pod| is_unready(pod)) {
@@ -247,7 +248,7 @@ fn no_replicas_message(workload: &Workload) -> Option<String> {
     (workload.desired == 0).then(|| "it has no replicas, so no pod has tested the change".to_owned())
 }
 
-/// Records the pod counts, and tells whether the workload has replaced all of its pods.
+/// Records the pod counts, and returns whether the workload has replaced all of its pods.
 fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &ChangeScope<'_>) -> bool {
     status.desired = workload.desired;
     if scope.restart.is_none() {
@@ -268,7 +269,7 @@ fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Chan
     workload.updated >= workload.desired.max(workload.total)
 }
 
-/// Evidence that needs no history: a crash loop, or a running pod that is unready beyond the deadline.
+/// Returns a failure that is evident from one observation: a crash loop, or a running pod unready beyond the deadline.
 fn immediate_failure(workload: &Workload, pods: &[&Pod], scope: &ChangeScope<'_>) -> Option<String> {
     let reloaded = workload.pods().iter().filter(|pod| (scope.has_reloaded)(pod));
     let mut all = pods.iter().copied().chain(reloaded);
@@ -284,8 +285,8 @@ fn immediate_failure(workload: &Workload, pods: &[&Pod], scope: &ChangeScope<'_>
     ))
 }
 
-/// Counts a restart or loss of readiness since the last observation, which breaks the soak. Gives the failure if that
-/// was one too many.
+/// Counts a restart or loss of readiness since the last observation, which restarts the soak. Returns the failure
+/// message on reaching `MAX_INTERRUPTIONS`.
 fn count_interruption(
     status: &mut WorkloadStatus,
     workload: &Workload,
@@ -307,13 +308,14 @@ fn count_interruption(
                 && last.is_none_or(|last| pod.changed_at.duration_since(last) > INTERRUPTION_WINDOW)
         }
     };
-    // Evicted pods stay listed. Without the restart annotation, only their time tells that they had the change.
+    // Evicted pods stay listed, so count each once. Without a restart annotation, only the time shows that it ran the
+    // change.
     let counted = last.max(soak_marks.map(|(_, changed)| changed));
     let is_new =
         |pod: &&Pod| scope.has_change(pod) && counted.map_or(scope.restart.is_some(), |at| pod.changed_at > at);
     let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed_at);
     let Some(pod) = evicted.or_else(|| pods.iter().find(is_interrupted).copied()) else {
-        // Pods that replace all those of the soak, as after a drain, have proved nothing yet.
+        // If all soaking pods were replaced, as by a drain, the new ones have proved nothing yet, so restart the soak.
         let has_soaked =
             |pod: &&Pod| pod.state == PodState::Ready && soak_marks.is_some_and(|(at, _)| pod.created_at <= at);
         status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
@@ -341,7 +343,7 @@ fn ready_pods(pods: &[&Pod]) -> Option<ReadyPods> {
     })
 }
 
-/// The state of a workload whose pods are not all ready with the change: in progress, or blocked.
+/// Classifies a workload whose pods are not all ready with the change as rolling out or blocked, with a message.
 fn unready_state(
     status: &mut WorkloadStatus,
     workload: &Workload,
@@ -349,7 +351,7 @@ fn unready_state(
     is_replaced: bool,
     scope: &ChangeScope<'_>,
 ) -> (State, Option<String>) {
-    // The time before the restart, in which the operator may have been down, does not count.
+    // The deadline does not run before the restart, since the operator may have been down.
     if !scope.is_restarted(workload) {
         return (State::RollingOut, None);
     }
@@ -383,7 +385,7 @@ fn unready_state(
     )
 }
 
-/// A pod that keeps the workload from running the change: one that waits, or one that terminates in the place of another.
+/// Returns a pod that holds up the change: one that cannot start, or a terminating one whose replacement is missing.
 fn blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
     let waiting = pods.iter().copied().find(|pod| pod.state == PodState::Waiting);
     let (terminating, others): (Vec<_>, Vec<_>) = workload

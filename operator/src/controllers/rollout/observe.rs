@@ -1,4 +1,4 @@
-//! Reads what plans are made from: publications, `ConfigMap`s, workloads, pods and metrics.
+//! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +23,9 @@ use crate::error::{Error, is_forbidden};
 use crate::rollout_phase::last_good_revision;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
-/// A `ConfigNamespace` that holds its path, and the connections for its rollouts.
+/// A `ConfigNamespace` that has claimed its path, with the clients that its rollouts need.
 pub(super) struct RolloutOwner<'a> {
-    /// Its spec has the settings in effect.
+    /// The object, with the settings in effect substituted into its spec.
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
     pub(super) cluster: &'a ConfmanCluster,
@@ -38,7 +38,8 @@ impl<'a> RolloutOwner<'a> {
         self.object.namespace().unwrap_or_default()
     }
 
-    /// The content and `ConfigMap`s of the rollout of `projection`, or why the nodes do not give them.
+    /// Reads the content and `ConfigMap`s for the rollout of `projection`. The inner error is a permanent error from
+    /// the nodes.
     pub(super) async fn observe_rollout(
         &self,
         projection: &'a Projection,
@@ -52,7 +53,7 @@ impl<'a> RolloutOwner<'a> {
             &stored,
         ) {
             (Ok(live), _) => (live, None),
-            // The change before it must still be watched.
+            // Keep monitoring the previous change even though the newest cannot be rendered.
             (Err(failure), Some(stored)) => {
                 let index = stored.revision.unsigned_abs();
                 (
@@ -82,7 +83,8 @@ impl<'a> RolloutOwner<'a> {
             let found = config_map::read(self.object, &stage.config_map, self.context).await?;
             maps.extend(found.map(|map| (stage.config_map.clone(), map)));
         }
-        // Every snapshot that the plan may want: of what is stored, of what a new stage holds, and of what is live.
+        // Read every snapshot that the plan may need: for the stored status, the stages' current contents and the live
+        // content.
         let mut names = stored.as_ref().map(required_snapshots).unwrap_or_default();
         let held = maps.values().map(|map| content_digest(&to_projection(map)));
         names.extend(
@@ -106,7 +108,7 @@ impl<'a> RolloutOwner<'a> {
         }))
     }
 
-    /// Reads the workloads `names`, and plans until the plan has all the facts that it needs.
+    /// Reads the workloads `names`, then runs `plan` repeatedly, reading the facts that it lacks, until it lacks none.
     pub(super) async fn plan_with_facts<S>(
         &self,
         names: &[WorkloadRef],
@@ -125,7 +127,7 @@ impl<'a> RolloutOwner<'a> {
         loop {
             let (status, actions) = plan(&facts);
             let MissingFacts { pods, queries } = &actions.missing;
-            // Which queries are due depends on the pods.
+            // Read pods first, since they determine which queries are due.
             if !pods.is_empty() {
                 for name in pods {
                     self.add_pods(name, &mut facts).await?;
@@ -150,7 +152,8 @@ impl<'a> RolloutOwner<'a> {
                 found.map(workload::from_deployment)
             }
             WorkloadKind::StatefulSet => {
-                // The operator may read StatefulSets everywhere. Only reading a Deployment tells whether the role is bound here.
+                // The operator may read `StatefulSet`s everywhere, so read a `Deployment` to find out whether the role
+                // is bound here.
                 let deployments = context.namespaced_api::<Deployment>(namespace);
                 deployments.get_metadata_opt(&name.name).await?;
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;

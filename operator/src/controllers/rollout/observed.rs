@@ -1,4 +1,4 @@
-//! The input of a rollout's plan.
+//! The input of the rollout planner.
 
 use std::collections::BTreeMap;
 
@@ -18,13 +18,14 @@ pub(super) struct Observed<'a> {
     pub(super) name: &'a str,
     pub(super) stages: &'a [Stage],
     pub(super) bake: Period,
-    /// What is published now.
+    /// The currently published content.
     pub(super) live: Files,
-    /// Why the nodes do not render that. `live` is empty then, and the content that is rolled out stays.
+    /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its current
+    /// content.
     pub(super) render_failure: Option<ProjectionFailure>,
     pub(super) stored: Option<RolloutStatus>,
-    /// What was published after the last good content. It was read after `live`.
+    /// The publications after the last good content. Read after `live`, so they may be newer.
     pub(super) publications: Vec<Publication>,
-    /// The `ConfigMap`s of the stages, and the snapshots, by name.
+    /// The stages' `ConfigMap`s and the snapshots, by name.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
 }

@@ -1,4 +1,5 @@
-//! The state machine of a rollout: whose turn it is, when the bake ends, and which stages return to the last good content.
+//! The state machine of a rollout: which stage is active, when the bake ends, and which stages revert to the last good
+//! content.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,12 +19,12 @@ use crate::controllers::config_map::DENIAL_REASONS;
 use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
 
-/// The longest soak of a new change that comes with an undo.
+/// Limit on the soak of a new change that is rolled out together with an undo.
 const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
-/// Time between two polls of a rollout that waits for a person.
+/// Poll interval for a rollout that has failed or is blocked.
 pub(super) const STOPPED_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
-/// The next status of a rollout, and what to do once it is stored.
+/// Returns the next status of a rollout, and the actions to take once it is stored.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
     let contents = contents::available_contents(observed);
     let mut status = target::starting_status(observed, &contents);
@@ -34,12 +35,12 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     {
         actions.steps.clear();
         plan_stages(observed, facts, &mut status, &mut actions);
-        // A publish may have waited for this.
+        // A queued publish may be able to start now.
         actions.requeue_within(Duration::ZERO);
     }
     let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
     failures.splice(..0, observed.render_failure.clone());
-    // A denied write is tried again, and its denial stands until it succeeds.
+    // A denied write is retried, and the denial stays in the status until it succeeds.
     let is_denied = status
         .problem
         .as_ref()
@@ -63,14 +64,14 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     (status, actions)
 }
 
-/// Whether the content only takes changes back.
+/// Whether the content being rolled out only reverts changes.
 fn is_pure_undo(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
     let history = History::between(&observed.publications, last_good_revision(status), status.revision);
-    // Changes and their undos cancel out. What still differs then has another cause, such as a key that became final.
+    // Changes and their undos cancel out. Any remaining difference has another cause, such as a key that became final.
     history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good(status).digest)
 }
 
-/// Advances every stage, and gives the health of those that have the change.
+/// Advances every stage, and returns the combined health of those that run the change.
 fn plan_stages(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -90,7 +91,7 @@ fn plan_stages(
     for (index, spec) in observed.stages.iter().enumerate() {
         let (own, later) = (&stages[index], &stages[index + 1..]);
         let shortens_soak = later.iter().any(has_undone_change) || (is_undo_only && !later.iter().any(is_behind));
-        // An undo waits for no other stage, unless a new change comes with it.
+        // An undo does not wait for earlier stages, unless a new change comes with it.
         let is_undone = status.digest == good.digest || (is_undo_only && (has_undone_change(own) || !is_behind(own)));
         let target = StageTarget {
             digest: &status.digest,
@@ -110,8 +111,8 @@ fn plan_stages(
     signal
 }
 
-/// Returns stages to the last good content after a failure: all of them if the change is to blame, else the one whose turn
-/// it is, or whose abandoned content crashes. Tells whether any did.
+/// Reverts stages to the last good content after a failure: all of them if the change is to blame, otherwise only the
+/// active stage or one whose abandoned content crashes. Returns whether any was reverted.
 fn revert_failed_stages(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -119,7 +120,7 @@ fn revert_failed_stages(
     status: &mut RolloutStatus,
 ) -> bool {
     let good = last_good(status);
-    // Returning from an undo would bring back what somebody took away.
+    // Reverting an undo would bring back the change that was undone.
     if !contents.contains_key(&good.digest) || is_pure_undo(observed, status) {
         return false;
     }
@@ -155,7 +156,7 @@ fn revert_failed_stages(
     has_restored
 }
 
-/// Makes the content the last good one, once all stages have it and the bake is over. Tells whether it did.
+/// Promotes the content to last good once all stages have passed and the bake is over. Returns whether it did.
 fn try_finish(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -185,14 +186,14 @@ fn try_finish(
     true
 }
 
-/// Records why the content cannot be read or written.
+/// Records that the content cannot be read or written, which blocks the rollout.
 pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): ProjectionFailure) {
     status.blocked = Some(message.clone());
     let reason = reason.to_owned();
     status.problem = Some(ProjectionProblem { reason, message });
 }
 
-/// Records the API server's answer to the restart of `workload`.
+/// Records whether the API server denied the restart of `workload`.
 pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
     let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
     for workload_status in
@@ -202,7 +203,7 @@ pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef,
     }
 }
 
-/// Records the nodes' answer to the undo of the request `id`.
+/// Records the result of undoing the request `id`.
 pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Option<&str>) {
     for stage in &mut status.stages {
         super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, rejection);

@@ -1,4 +1,4 @@
-//! Reduces a pod to its state: whether it has run its configuration, and how that went.
+//! Classifies a Kubernetes pod by whether it has run its configuration, and with what result.
 
 use confman_crds::{ROLLOUT_RESTART, WorkloadKind, WorkloadRef};
 use confman_translate::text::truncate;
@@ -12,14 +12,15 @@ use super::facts::{ContainerExit, Pod, PodState};
 
 /// The kubelet resets a container's back-off after it has run this long.
 const BACK_OFF_RESET: SignedDuration = SignedDuration::from_mins(10);
-/// A container has left its crash loop once it runs for twice as long as before, and at least this long.
+/// A container has left its crash loop once it has run twice as long as its previous run, and at least this long.
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
-/// Reasons of an exit that the container did not cause, such as a reboot of its node.
+/// Exit reasons for which the container is not at fault, such as a reboot of its node.
 const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
-/// Longest text of the kubelet, the scheduler or a controller that is repeated.
+/// Messages from the kubelet, the scheduler or a controller are truncated to this length.
 const MAX_DETAIL_BYTES: usize = 400;
 
-/// `pod`, if it belongs to `workload` and has not ended for a cause outside of it. A main `Deployment` often selects the canary's pods too.
+/// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it: a main
+/// `Deployment`'s selector often matches the canary's pods too.
 pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
     let (kind, name) = match workload.kind {
         WorkloadKind::Deployment => {
@@ -72,7 +73,7 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     })
 }
 
-/// `what`, with the start of a text that Kubernetes gives for it.
+/// Formats `what`, followed by the truncated `detail` from Kubernetes in parentheses.
 pub(super) fn with_detail(what: &str, detail: Option<&str>) -> String {
     match detail {
         Some(detail) => format!("{what} ({})", truncate(detail, MAX_DETAIL_BYTES)),
@@ -80,7 +81,7 @@ pub(super) fn with_detail(what: &str, detail: Option<&str>) -> String {
     }
 }
 
-/// The status of `pod`, in which a native sidecar counts as an init container only while the others wait for it to start.
+/// Returns the pod's status with native sidecars moved to the regular containers, except while they are still starting.
 fn with_sidecars_as_containers(pod: &KubernetesPod) -> PodStatus {
     let mut status = pod.status.clone().unwrap_or_default();
     let is_sidecar = |found: &ContainerStatus| {
@@ -108,7 +109,7 @@ fn classify(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -
     let main = || status.container_statuses.iter().flatten();
     let earlier_runs = main().filter_map(|container| run_started_at(last_exit(container, status)?));
     let first_start = main().filter_map(running_since).chain(earlier_runs).min();
-    // A pod that was never ready has had its Ready condition since before its containers started.
+    // If the pod was never ready, its `Ready` condition last changed before its containers started.
     if first_start.is_some_and(|start| transition > Some(start)) {
         (PodState::LostReadiness, "it has lost readiness".to_owned())
     } else {
@@ -116,12 +117,12 @@ fn classify(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -
     }
 }
 
-/// What keeps an unready pod from being ready, other than its own containers.
+/// Returns what keeps an unready pod from becoming ready, other than the behaviour of its own containers.
 fn external_blocker(status: &PodStatus) -> Option<String> {
     if let Some(scheduled) = condition(status, "PodScheduled").filter(|it| it.status == "False") {
         return Some(with_detail("not scheduled", scheduled.message.as_deref()));
     }
-    // The node controller clears only the Ready condition, and so does a readiness gate.
+    // A lost node or a readiness gate clears only `Ready`, and leaves `ContainersReady` true.
     if is_true(condition(status, "ContainersReady")) {
         let detail = condition(status, "Ready").and_then(|ready| ready.message.as_deref());
         return Some(with_detail(
@@ -132,7 +133,7 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
     let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
     let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
-    // Containers wait with this reason for an init container, and also for their own image.
+    // `PodInitializing` can mean waiting for an init container, or for the container's own image.
     let is_initializing = status.init_container_statuses.iter().flatten().any(runs);
     let is_blocking = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
     if let Some((container, waiting)) = waiting.find(|(_, it)| is_blocking(it.reason.as_deref())) {
@@ -143,12 +144,13 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     (!containers(status).any(runs)).then(|| "no container has started".to_owned())
 }
 
-/// How `container` fails for good. Its termination message is left out: it may quote secrets, and this goes into the audit log.
+/// Describes a crash loop or a missing `ConfigMap` key. Omits the termination message: it may quote secrets, and this
+/// text is audit logged.
 fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Option<String> {
     let (name, state) = (&container.name, container.state.as_ref()?);
     let reason = state.waiting.as_ref().and_then(|waiting| waiting.reason.as_deref());
     if reason == Some("CreateContainerConfigError") {
-        // The kubelet gives the same reason while its cache is cold, or a Secret is missing.
+        // Check the message: the kubelet gives the same reason while its cache is cold or a Secret is missing.
         let message = state.waiting.as_ref()?.message.as_deref();
         let message = message.filter(|it| it.contains("couldn't find key") && it.contains("in ConfigMap"))?;
         let what = format!("container {name} is in CreateContainerConfigError");
@@ -156,7 +158,7 @@ fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp
     }
     let exit = last_exit(container, status)?;
     let exits = container.restart_count + i32::from(state.terminated.is_some());
-    // A short last run began with an exit too, so restarts of long ago do not count.
+    // Only a short last run indicates a loop, so that restarts of long ago do not count.
     let ran = run_finished_at(exit).zip(run_started_at(exit));
     let ran = ran.map_or(SignedDuration::ZERO, |(end, start)| end.duration_since(start));
     let recovery = ran.saturating_mul(2).clamp(MIN_RECOVERY_UPTIME, BACK_OFF_RESET);
@@ -166,7 +168,7 @@ fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp
     (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", describe_exit(exit)))
 }
 
-/// The last exit of `container`, unless it is an init container that has done its work, or its node is to blame.
+/// Returns the last exit of `container`, ignoring a completed init container and exits caused by the node.
 fn last_exit<'a>(container: &'a ContainerStatus, status: &PodStatus) -> Option<&'a ContainerStateTerminated> {
     let current = container.state.as_ref()?.terminated.as_ref();
     let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref())?;
@@ -191,7 +193,7 @@ fn terminating_message(pod: &KubernetesPod) -> String {
     }
 }
 
-/// `deletionTimestamp` is the end of the grace period.
+/// Returns when deletion began; `deletionTimestamp` is the end of the grace period.
 fn deleted_at(pod: &KubernetesPod) -> Option<Timestamp> {
     let end = pod.metadata.deletion_timestamp.as_ref()?.0;
     let grace = SignedDuration::from_secs(pod.metadata.deletion_grace_period_seconds.unwrap_or(0));
@@ -215,7 +217,7 @@ fn running_since(container: &ContainerStatus) -> Option<Timestamp> {
     Some(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0)
 }
 
-/// The kubelet reports 1970 for a container that could not be started.
+/// Returns when the run started. The kubelet reports 1970 for a container that failed to start, which yields `None`.
 fn run_started_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
     exit.started_at
         .as_ref()
@@ -234,7 +236,7 @@ mod tests {
     use super::PodState::{Crashing, LostReadiness, Ready, Starting, Terminating, Waiting};
     use super::*;
 
-    /// The time `seconds` before now.
+    /// Returns the time `seconds` before the tests' fixed "now".
     fn ago(seconds: i64) -> Timestamp {
         Timestamp::from_second(1_800_000_000 - seconds).expect("in range")
     }

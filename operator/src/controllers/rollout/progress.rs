@@ -8,7 +8,8 @@ use super::observe::RolloutOwner;
 use crate::error::Error;
 use crate::runtime::patch;
 
-/// The progress as the API server has it. A cached copy could repeat a turn that has passed.
+/// The rollout controller's status fields. Always read live: a cached copy could repeat a stage that has already
+/// passed.
 #[derive(Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct RolloutProgress {
@@ -26,7 +27,7 @@ impl RolloutProgress {
         }
     }
 
-    /// That of the projection `name`.
+    /// Returns the rollout status of the projection `name`.
     pub(super) fn rollout(&self, name: &str) -> Option<&RolloutStatus> {
         self.rollouts.iter().find(|found| found.config_map_name == name)
     }
@@ -55,7 +56,7 @@ impl RolloutProgress {
             .await
     }
 
-    /// Forgets the rollouts and the watch that `owner` no longer has.
+    /// Removes the progress of rollouts and a watch that `owner` no longer configures.
     pub(super) async fn prune(&mut self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let spec = &owner.object.spec;
         let edit = |next: &mut Self| {

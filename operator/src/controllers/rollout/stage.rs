@@ -1,12 +1,13 @@
-//! The state machine of one stage.
+//! The state machine of one rollout stage.
 //!
 //! ```text
-//!  Idle ──its turn──▶ Turn ──unbroken soak──▶ Passed ──end of the bake──▶ Idle
-//!                       │                       │
-//!                       └───────failure─────────┴──▶ Restoring ──ready──▶ Idle
+//!  Idle ──due──▶ Active ──unbroken soak──▶ Passed ──end of the bake──▶ Idle
+//!                  │                         │
+//!                  └─────────failure─────────┴──▶ Restoring ──ready──▶ Idle
 //! ```
 //!
-//! The state is not stored. It follows from the stage's content, and from whether it has a restart annotation to apply.
+//! The state is not stored. It is derived from the stage's content and from whether it has a restart annotation to
+//! apply.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -28,45 +29,46 @@ use super::{blame, checks};
 use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::controllers::config_map::short_digest;
 
-/// A stage waits at least this long for its checks to recover: rates over five minutes are common.
+/// After a revert, a stage waits up to this long (or its deadline) for its checks to recover; 5-minute rates are
+/// common.
 const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
 
-/// What the rollout asks of a stage.
+/// The rollout planner's instructions to one stage.
 pub(super) struct StageTarget<'a> {
-    /// Digest of the content that is rolled out.
+    /// Digest of the content that is being rolled out.
     pub(super) digest: &'a str,
-    /// Its log index.
+    /// Log index of that content.
     pub(super) revision: i64,
     pub(super) retries: i32,
     pub(super) last_good: &'a GoodContent,
-    /// Whether the stage may have that content.
+    /// Whether the stage may receive that content now.
     pub(super) is_due: bool,
-    /// The longest soak, if an undo is waiting for it.
+    /// Limit on the soak, set while an undo is waiting for this stage.
     pub(super) max_soak: Option<Period>,
-    /// The health of the stages before it.
+    /// The combined health of the preceding stages.
     pub(super) earlier_health: HealthSignal,
-    /// Log indexes of changes that no pod sees.
+    /// Log indexes of changes that reach no pod, and so cannot be blamed.
     pub(super) unprojected: &'a [i64],
-    /// Why its `ConfigMap` cannot be written.
+    /// Why the stage's `ConfigMap` cannot be written, such as a name conflict.
     pub(super) write_failure: Option<ProjectionFailure>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum StageState {
-    /// No change is watched in it.
+    /// The stage has the last good content, and no change is monitored.
     Idle,
-    /// Its pods are being replaced, or soak.
+    /// The stage's pods are being replaced with the new content, or are soaking.
     Active,
-    /// It has passed, and is watched until the bake ends.
+    /// The stage has passed its soak, and is monitored until the bake ends.
     Passed,
-    /// Its pods return to the last good content.
+    /// The stage's pods are reverting to the last good content.
     Restoring,
-    /// It has content whose rollout was abandoned, and its next turn has not come.
+    /// The stage has content whose rollout was abandoned, and is not due for the new content yet.
     Abandoned,
 }
 
-/// The annotation that restarts workloads with `digest`. It differs for each attempt: a pod of an earlier one may have read
-/// other content from the `ConfigMap` since.
+/// Returns the restart annotation for the content `digest`. It differs for each attempt, because a pod from an earlier
+/// attempt may have reloaded other content since.
 pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> String {
     match retries {
         0 => format!("{revision}-{}", short_digest(digest)),
@@ -74,18 +76,18 @@ pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> S
     }
 }
 
-/// The log index in the restart annotation of `pod`.
+/// Parses the log index from the restart annotation of `pod`.
 fn pod_revision(pod: &Pod) -> Option<i64> {
     pod.restart.as_deref()?.split_once('-')?.0.parse().ok()
 }
 
-/// Forgets what the stage did with its previous content.
+/// Clears the soak, check and pod history that was recorded for the stage's previous content.
 pub(super) fn reset(status: &mut StageStatus) {
     (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
     status.workloads.iter_mut().for_each(health::reset);
 }
 
-/// Records whether the API server denies the restart of a workload, which blocks it.
+/// Records whether the API server denied the restart of a workload. A denial blocks the workload.
 pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
     if denial.is_some() && status.state != State::Failed {
         (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
@@ -93,7 +95,7 @@ pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>)
     status.denial = denial;
 }
 
-/// Advances `status`, and gives the stage's health for the clocks of later stages and of the bake.
+/// Advances `status`, and returns the stage's health, which gates the timers of later stages and of the bake.
 pub(super) fn plan(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -124,7 +126,7 @@ pub(super) fn plan(
     signal
 }
 
-/// The workload at `index` of the stage, or what keeps it from being restarted and the fix.
+/// Returns the stage's workload at `index`, or a message that says why it cannot be restarted and how to fix that.
 fn validate_workload<'a>(
     observed: &Observed<'_>,
     facts: &'a Facts,
@@ -172,7 +174,7 @@ struct StagePlanner<'a> {
     facts: &'a Facts,
     spec: &'a Stage,
     target: &'a StageTarget<'a>,
-    /// In the order of the spec and of the status.
+    /// In the same order as in the spec and the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
@@ -224,7 +226,8 @@ impl StagePlanner<'_> {
         History::between(&self.observed.publications, after, up_to)
     }
 
-    /// Whether the checks still show the harm of content that was taken back. They could not fail the next change then.
+    /// Whether the checks are still breached by reverted content. If so, they could not detect a failure of the next
+    /// change.
     fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
         let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
@@ -232,13 +235,13 @@ impl StagePlanner<'_> {
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
-    /// Gives the stage the new content.
+    /// Makes the stage active with the new content.
     fn activate(&self, status: &mut StageStatus) {
         let (history, target) = (self.history(), self.target);
         let is_from_previous_attempt = |found: &Publication| to_revision(found.index) <= status.revision;
         let is_undone =
             history.iter().any(is_from_previous_attempt) && !history.changes().any(is_from_previous_attempt);
-        // What an interrupted turn did to a workload does not make it unhealthy, if that is taken back or did no harm.
+        // A workload keeps its healthy baseline if the interrupted attempt was undone or crashed no pod.
         let keeps_baseline = |workload: &&Workload| {
             let mut crashing = workload.pods().iter().filter(|pod| pod.state == PodState::Crashing);
             if status.digest == target.last_good.digest {
@@ -277,7 +280,7 @@ impl StagePlanner<'_> {
         }
     }
 
-    /// Its pods do not run the new content, so their crash loop blames nothing. It only returns the stage to the last good one.
+    /// Handles abandoned content. A crash loop here is not blamed on the new change; it only reverts this stage.
     fn monitor_abandoned(&self, status: &mut StageStatus, actions: &mut Actions) {
         reset(status);
         actions.requeue_within(health::SOAK_POLL_INTERVAL);
@@ -326,7 +329,7 @@ impl StagePlanner<'_> {
     fn monitor_passed(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         status.delivered_revision = status.revision;
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
-            // It was added to the stage after its turn.
+            // No baseline yet, because the workload was added after the stage passed.
             if let (Ok(workload), None) = (workload, &workload_status.template) {
                 record_baseline(workload_status, workload, self.facts.now);
             }
@@ -343,8 +346,8 @@ impl StagePlanner<'_> {
         HealthSignal::Unhealthy
     }
 
-    /// A failure that was not blamed on the change is cleared, which retries the stage, once the workloads have soaked with the
-    /// last good content or have a new pod template.
+    /// Waits for the revert to finish. A failure that was not blamed on the change is cleared, which retries the stage,
+    /// once the workloads have soaked with the last good content or have a new pod template.
     fn advance_restore(&self, status: &mut StageStatus, actions: &mut Actions) {
         let (signal, _) = self.assess_pods(status, false, actions);
         let will_retry = status.failure.is_some() && !status.change_blamed;
@@ -370,7 +373,7 @@ impl StagePlanner<'_> {
         }
     }
 
-    /// Whether the content only takes changes back, which waits for no soak or check.
+    /// Whether the content only reverts changes, in which case soak and checks are skipped.
     fn is_undo(&self) -> bool {
         self.target.max_soak == Some(Period::ZERO)
     }
@@ -387,7 +390,7 @@ impl StagePlanner<'_> {
         probes.fold(self.spec.soak, Period::max)
     }
 
-    /// Assesses pods and checks, and records a failure.
+    /// Assesses the pods and checks, and records any failure.
     fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
         let has_soaking_workload = status
@@ -410,10 +413,12 @@ impl StagePlanner<'_> {
         signal
     }
 
-    /// Restarts the workloads and assesses their pods. Also tells whether a pod with the stage's content is ready.
+    /// Plans the workloads' restarts and assesses their pods. Also returns whether any pod with the stage's content is
+    /// ready.
     fn assess_pods(&self, status: &mut StageStatus, is_change: bool, actions: &mut Actions) -> (HealthSignal, bool) {
         let (good, started) = (self.target.last_good.revision, parse_time(status.started_at.as_ref()));
-        // The kubelet reads the ConfigMap at every container start. Pods of abandoned turns may still have mounted their own.
+        // The kubelet re-reads the `ConfigMap` at every container start, but pods of abandoned attempts may still have
+        // their own content mounted.
         let has_reloaded = |pod: &Pod| {
             let has_restarted = pod
                 .last_exit
@@ -446,7 +451,7 @@ impl StagePlanner<'_> {
             ));
             let found = workload.as_ref().ok().zip(scope.restart);
             let step = found.and_then(|(workload, restart)| restart_step(name, workload, restart, &abandoned));
-            // The step is tried again, and its denial stands until it succeeds.
+            // The step is retried, and the denial stays in the status until it succeeds.
             let denial = workload_status.denial.take().filter(|_| step.is_some());
             record_denial(workload_status, denial);
             actions.steps.extend(step);
@@ -455,7 +460,8 @@ impl StagePlanner<'_> {
         (signal, pods.any(|pod| pod.state == PodState::Ready))
     }
 
-    /// Records `failure`, and what is undone for it. An earlier one with another cause does not hide it.
+    /// Records `failure` and the undos for it. It replaces an earlier failure only if that one had another cause and
+    /// this has none.
     fn record_failure(&self, status: &mut StageStatus, failure: &blame::HealthFailure) {
         if status.change_blamed || (status.failure.is_some() && failure.other_cause.is_some()) {
             return;
@@ -463,7 +469,7 @@ impl StagePlanner<'_> {
         let history = self.history();
         let earlier = status.failed_revision.filter(|at| *at < self.target.revision);
         let has_failed_before = earlier.is_some_and(|at| {
-            // Content also changes without a publication, as when a parent makes a key final. No undo takes that back.
+            // Content can change without a publication, as when a parent makes a key final. No undo reverts that.
             let failed = History::between(&self.observed.publications, self.target.last_good.revision, at);
             failed.changes().next().is_none() || history.changes().any(|found| to_revision(found.index) <= at)
         });
@@ -481,8 +487,8 @@ impl StagePlanner<'_> {
     }
 }
 
-/// Records how a workload is until it is restarted. Unless it is blocked, that follows the write of its `ConfigMap` at once,
-/// so pods that turn unhealthy in between may have the change.
+/// Records a workload's health before its restart. Unless it is blocked, the restart closely follows the `ConfigMap`
+/// write, so a pod that turns unhealthy in between may already have the change; a healthy baseline is then kept.
 fn record_baseline(workload_status: &mut WorkloadStatus, workload: &Workload, now: Timestamp) {
     let is_unchanged =
         workload_status.state != State::Waiting && workload_status.template.as_ref() == Some(&workload.template_digest);
@@ -497,7 +503,8 @@ fn mark_delivered(status: &mut StageStatus) {
     }
 }
 
-/// The next write for a workload. Content with an `abandoned` log index has not finished its rollout.
+/// Returns the next write that restarts a workload. `abandoned` is the range of log indexes whose rollout has not
+/// finished.
 fn restart_step(
     name: &WorkloadRef,
     workload: &Workload,
@@ -511,7 +518,7 @@ fn restart_step(
             restart: restart.to_owned(),
         });
     }
-    // Before its controller has seen the template, it would recreate the pod as it was.
+    // Until the `StatefulSet` controller has observed the new template, it would recreate the pod unchanged.
     if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.update_blocker.is_some() {
         return None;
     }

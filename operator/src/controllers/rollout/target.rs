@@ -1,4 +1,5 @@
-//! Decides which content is rolled out: a publish waits for the running rollout, unless it replaces or undoes a change.
+//! Chooses the content to roll out. A new publish queues behind the running rollout, unless it replaces or undoes a
+//! change.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +14,9 @@ use super::observed::Observed;
 use crate::controllers::config_map::plan::{content_digest, to_projection};
 use crate::rollout_phase::{RolloutPhase, last_good_revision, phase};
 
-/// The status to plan from: the stored one, fitted to the spec and to what is published, or that of a new rollout.
+/// Returns the status to plan from: the stored one aligned with the spec and the published content, or a new one.
 pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<String, Files>) -> RolloutStatus {
-    // A recreated cluster counts its log anew.
+    // A stored revision beyond the live index means that the cluster was recreated, so start over.
     let stored = observed.stored.as_ref();
     let Some(stored) = stored.filter(|stored| stored.revision <= to_revision(observed.live.index)) else {
         return initial_status(observed);
@@ -36,7 +37,7 @@ pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<Strin
     status
 }
 
-/// The content that a failure returns to. A status without it is new or of release 0.2, where the last stage has it until its turn.
+/// Returns the content to revert to on failure. A new or release 0.2 status lacks it; the last stage has it while idle.
 pub(super) fn last_good(status: &RolloutStatus) -> GoodContent {
     let idle = status.stages.last().filter(|stage| stage.restart.is_none());
     status.last_good.clone().unwrap_or_else(|| GoodContent {
@@ -45,8 +46,8 @@ pub(super) fn last_good(status: &RolloutStatus) -> GoodContent {
     })
 }
 
-/// The status of a new rollout. Workloads are taken to run what their `ConfigMap`s hold, so only those that lack what is
-/// published get a turn.
+/// Returns the status of a new rollout. Workloads are assumed to run what their `ConfigMap`s hold, so only stages that
+/// lack the published content are restarted.
 fn initial_status(observed: &Observed<'_>) -> RolloutStatus {
     let mut status = RolloutStatus {
         config_map_name: observed.name.to_owned(),
@@ -61,8 +62,8 @@ fn initial_status(observed: &Observed<'_>) -> RolloutStatus {
     status
 }
 
-/// A status for each stage of the spec. A new stage begins with what its `ConfigMap` holds, or else with the content of the
-/// stage after it.
+/// Returns a status for each stage in the spec. A new stage starts with the content of its `ConfigMap`, or else with
+/// that of the following stage.
 fn align_stages(observed: &Observed<'_>, old: &[StageStatus], status: &RolloutStatus) -> Vec<StageStatus> {
     let content = |stage: &StageStatus| (stage.digest.clone(), stage.revision);
     let mut next_content = old.last().map_or((status.digest.clone(), status.revision), content);
@@ -87,7 +88,8 @@ fn align_stages(observed: &Observed<'_>, old: &[StageStatus], status: &RolloutSt
     stages
 }
 
-/// Digest and log index of what the operator has projected into the `ConfigMap` `name`, if it is unedited.
+/// Returns the digest and log index of the content in the `ConfigMap` `name`, if the operator wrote it and it is
+/// unedited.
 fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus) -> Option<(String, i64)> {
     plan_config_map(observed, name, &observed.live).ok()?;
     let map = observed.config_maps.get(name)?;
@@ -99,10 +101,10 @@ fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus
     (map.annotations().get(PROJECTION_DIGEST) == Some(&held)).then(|| (held, at.clamp(0, status.revision)))
 }
 
-/// Makes what is published now the content of the rollout, unless that has to wait for the running one.
+/// Switches the rollout to the currently published content, unless that must queue behind the running rollout.
 fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTreeMap<String, Files>) {
-    // The index of `live` is a lower bound, so it may hold a later change, which a failure would then not undo. That change
-    // causes another reconcile.
+    // `live.index` is only a lower bound, so `live` may contain a later change, which a failure would then not undo.
+    // Wait for the reconcile that this change triggers.
     let publications = &observed.publications;
     if observed.render_failure.is_some() || publications.iter().any(|found| found.index > observed.live.index) {
         return;
@@ -123,11 +125,12 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
             .any(|found| found.is_replaced && status.changes.contains(&to_revision(found.index)))
         || !contents.contains_key(&status.digest);
     let phase = phase(status);
-    // A failed change that was undone and published again has the same content, and gets a new attempt.
+    // A failed change that was undone and republished has the same content, but gets a new attempt.
     let is_resubmitted =
         phase == RolloutPhase::Failed && newer.iter().any(|found| found.is_undo && !is_withheld(&found));
     if live == status.digest && !is_resubmitted {
-        // Changes that leave the content as it is. The live index would move with every write anywhere in the cluster.
+        // These changes leave the content as it is. Use their index, since the live one moves with every write in the
+        // cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| phase != RolloutPhase::Running) {
             status.revision = to_revision(last.index);
             record_indexes(&mut status.replaced, newer.changes().filter(|found| found.is_replaced));
@@ -156,13 +159,13 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
     clear_failures(status, |_, _| true);
 }
 
-/// Lets the failed stages that `is_cleared` take their next turn. It is given the digest of the content that is rolled out.
+/// Clears the failure of each stage for which `is_cleared(stage, rollout_digest)` is true, so that it is retried.
 fn clear_failures(status: &mut RolloutStatus, is_cleared: impl Fn(&StageStatus, &str) -> bool) {
     let good = last_good(status).digest;
     let failed = status.stages.iter_mut().filter(|stage| stage.failure.is_some());
     for stage in failed.filter(|stage| is_cleared(stage, &status.digest)) {
         (stage.failure, stage.change_blamed) = (None, false);
-        // Its pods still have the content that failed, and may only look healthy.
+        // If the pods still have the failed content, they may only appear healthy.
         for workload in stage.workloads.iter_mut().filter(|_| stage.digest != good) {
             workload.was_healthy = false;
         }

@@ -1,4 +1,4 @@
-//! The state machines in a simulation of the nodes, Kubernetes and Prometheus.
+//! Tests of the rollout and watch state machines against simulated nodes, Kubernetes and Prometheus.
 
 mod checks;
 mod health;
@@ -12,7 +12,7 @@ use confman_crds::{StageStatus, WorkloadKind};
 
 use self::simulation::World;
 
-/// The operator is killed after each write, after every other one, or never.
+/// Writes per reconcile before the simulated operator is killed: one, two or unlimited.
 const WRITE_LIMITS: [usize; 3] = [1, 2, usize::MAX];
 
 fn world() -> World {

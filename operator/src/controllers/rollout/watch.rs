@@ -1,7 +1,7 @@
 //! The state machine of `spec.watch`, for applications that read over HTTP.
 //!
-//! They see a publish at once, so changes cannot wait for each other. Each bakes from its own publish, and a failure is
-//! blamed on the newest ones: those since the workloads last stayed healthy for a default soak.
+//! They see a publish immediately, so changes cannot be queued. Each bakes from its own publish. A failure is blamed on
+//! the suspects: the changes since the workloads were last healthy for a full default soak.
 
 use confman_api::projection::Publication;
 use confman_api::safeguards::DEFAULT_SOAK;
@@ -15,7 +15,7 @@ use super::history::{History, record_indexes};
 use super::plan::STOPPED_POLL_INTERVAL;
 use super::{blame, checks};
 
-/// A publish that is noticed later than this is compared with the pod templates of the last poll before it.
+/// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 
 /// The settings and stored progress of a watch.
@@ -24,11 +24,11 @@ pub(super) struct Observed<'a> {
     pub(super) path: &'a str,
     pub(super) settings: &'a WatchSettings,
     pub(super) stored: WatchProgress,
-    /// What was published after its `delivered_revision`, inherited changes included.
+    /// The publications after `stored.delivered_revision`, including inherited ones.
     pub(super) publications: Vec<Publication>,
 }
 
-/// The progress of a watch that is configured at the log index `revision`.
+/// Returns the progress of a watch that was first configured at the log index `revision`.
 pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress {
     WatchProgress {
         cluster_id: cluster_id.to_owned(),
@@ -40,7 +40,7 @@ pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress
     }
 }
 
-/// The next progress of a watch, and what to do once it is stored.
+/// Returns the next progress of a watch, and the actions to take once it is stored.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Actions) {
     let (mut progress, mut actions) = (observed.stored.clone(), Actions::default());
     let names = &observed.settings.workloads;
@@ -90,12 +90,12 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
 struct WatchPlanner<'a> {
     observed: &'a Observed<'a>,
     facts: &'a Facts,
-    /// In the order of the spec and of the status.
+    /// In the same order as in the spec and the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
 impl WatchPlanner<'_> {
-    /// What has not finished its bake.
+    /// Returns the publications that have not finished their bake.
     fn baking(&self, progress: &WatchProgress) -> History<'_> {
         let (after, up_to) = (progress.delivered_revision, progress.revision);
         History::between(&self.observed.publications, after, up_to)
@@ -107,7 +107,8 @@ impl WatchPlanner<'_> {
         time.unwrap_or(self.facts.now).min(self.facts.now)
     }
 
-    /// Starts to watch new publications. They join the suspects, unless the earlier ones have proved harmless or have failed.
+    /// Starts monitoring new publications. They join the current suspects, unless those have proved healthy or have
+    /// failed.
     fn track_new_publications(&self, progress: &mut WatchProgress) {
         let newer = History::between(&self.observed.publications, progress.revision, i64::MAX);
         let (Some(first), Some(last)) = (newer.iter().next(), newer.iter().next_back()) else {
@@ -134,19 +135,19 @@ impl WatchPlanner<'_> {
         record_indexes(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
     }
 
-    /// Records how a workload was at the time of a publish, by what its pods tell of the past.
+    /// Records a workload's health at the time of a publish, reconstructed from its pods' timestamps.
     fn record_baseline(&self, workload_status: &mut WorkloadStatus, workload: Option<&Workload>, published: Timestamp) {
         let Some(workload) = workload else {
             return (workload_status.was_healthy, workload_status.template) = (false, None);
         };
         let had_crashed = workload_status.crash_loop.is_some() || workload_status.state == State::Failed;
-        // Pods report whole seconds.
+        // Pod timestamps have a resolution of one second.
         let was_failing = workload.pods().iter().any(|pod| {
             let is_older = pod.changed_at.as_second() < published.as_second();
             let is_failing = pod.state == PodState::LostReadiness || health::is_failing(pod, published);
             (is_older && is_failing) || (had_crashed && pod.state == PodState::Crashing)
         });
-        // A rollout or Reloader may have restarted it for this very publish.
+        // A rollout or Reloader may already be restarting the workload for this same publish.
         let was_settled =
             workload_status.was_healthy && workload_status.template.as_ref() == Some(&workload.template_digest);
         workload_status.was_healthy = (was_settled || health::is_fully_updated(workload)) && !was_failing;
@@ -179,13 +180,13 @@ impl WatchPlanner<'_> {
         }
     }
 
-    /// Whether it names workloads, none of which has a pod that could read a change.
+    /// Whether the watch lists workloads and all are scaled to zero, so that no pod could read a change.
     fn has_no_readers(&self) -> bool {
         let is_empty = |workload: &Result<&Workload, String>| workload.as_ref().is_ok_and(|it| it.desired == 0);
         !self.workloads.is_empty() && self.workloads.iter().all(is_empty)
     }
 
-    /// Assesses pods and checks, and records a failure.
+    /// Assesses the pods and checks, and records any failure.
     fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
         let (settings, now) = (self.observed.settings, self.facts.now);
         let scope = ChangeScope {
@@ -236,7 +237,7 @@ impl WatchPlanner<'_> {
         signal
     }
 
-    /// Delivers the changes after which everything has been healthy for the bake time.
+    /// Marks each change as delivered once everything has been healthy for the bake time after it.
     fn mark_baked_changes(&self, progress: &mut WatchProgress, signal: HealthSignal, actions: &mut Actions) {
         let now = self.facts.now;
         let is_steady = signal.advance_timer(RECOVERY_PERIOD, &mut progress.healthy_since, now, actions);

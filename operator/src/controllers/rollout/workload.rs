@@ -1,4 +1,4 @@
-//! Reduces `Deployment`s, `StatefulSet`s and `DaemonSet`s to what a rollout needs of them.
+//! Converts `Deployment`s, `StatefulSet`s and `DaemonSet`s to the `Workload` that the planners use.
 
 use std::collections::BTreeSet;
 
@@ -18,16 +18,16 @@ const ON_DELETE_MESSAGE: &str =
     "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
 const PARTITIONED_MESSAGE: &str =
     "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
-/// Prefixes of pod template annotations that restart pods or describe the platform, and change nothing that a pod runs.
+/// Prefixes of pod template annotations that only force a restart or describe the platform; the digest ignores them.
 const IGNORED_ANNOTATIONS: [&str; 4] = [
     ROLLOUT_RESTART,
     "kubectl.kubernetes.io/restartedAt",
     "reloader.stakater.com/",
     "autopilot.gke.io/",
 ];
-/// Prefix of the environment variables by which Reloader restarts pods.
+/// Prefix of the environment variables that Reloader sets to restart pods.
 const RELOADER_VARIABLE_PREFIX: &str = "STAKATER_";
-/// Seconds for the kubelet's first back-off and the start of a container.
+/// Allowance for the kubelet's first backoff and a container's start.
 const RESTART_SECONDS: u32 = 10;
 
 pub(super) fn from_deployment(object: Deployment) -> Workload {
@@ -106,7 +106,7 @@ fn common_fields(
         template_digest: template_digest(template),
         liveness_seconds: template.spec.as_ref().map_or(0, liveness_seconds),
         is_observed: observed >= metadata.generation,
-        // The API server has validated it. Pods are also told apart by their owner.
+        // The API server has validated the selector. Even if it matched too much, pods are also filtered by owner.
         selector: Selector::try_from(selector).unwrap_or_default().to_string(),
         ..Workload::default()
     }
@@ -132,7 +132,8 @@ fn template_digest(template: &PodTemplateSpec) -> String {
     short_digest(&Digest::of_canonical(&(metadata, spec)).to_string())
 }
 
-/// A container that hangs ignores SIGTERM too, so each failure takes the grace period. Unset fields have Kubernetes' defaults.
+/// Returns the time for two kills by the slowest liveness probe, with Kubernetes' defaults for unset fields. A hung
+/// container also ignores SIGTERM, so each kill includes the grace period.
 fn liveness_seconds(spec: &PodSpec) -> u32 {
     let until_killed = |probe: &Probe| {
         let period = probe

@@ -1,4 +1,4 @@
-//! What was applied last for each cluster, so that nothing is sent again and again that has not changed.
+//! Remembers the resources last applied for each cluster, so that unchanged ones are not reapplied on every reconcile.
 
 use std::time::{Duration, Instant};
 
@@ -8,26 +8,25 @@ use kube::api::DynamicObject;
 pub use crate::compat::in_runtime_caches_applied::*;
 use crate::uid_map::UidMap;
 
-/// After this long everything is applied again, whether or not somebody else changed it.
+/// Resources are reapplied after this long even if unchanged, which reverts edits by others.
 const REAPPLY_INTERVAL: Duration = Duration::from_mins(1);
 
-/// Digest of what was applied, and when, by UID of the cluster. Cheap to clone.
+/// The digest and time of the last apply, by cluster UID. Clones share state.
 #[derive(Clone, Default)]
 pub struct AppliedCache {
     pub(crate) by_uid: UidMap<LastApply>,
 }
 
-/// Digest and time.
 pub(crate) type LastApply = (Digest, Instant);
 
 impl AppliedCache {
-    /// Whether `objects` should be applied for the cluster `uid`.
+    /// Whether `objects` differ from those last applied for the cluster `uid`, or `REAPPLY_INTERVAL` has passed.
     pub fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
         let same = |(digest, at): &LastApply| *digest == digest_of(objects) && at.elapsed() < REAPPLY_INTERVAL;
         !self.by_uid.get_with(uid, same).unwrap_or(false)
     }
 
-    /// They are applied.
+    /// Records that `objects` were applied.
     pub fn record(&self, uid: &str, objects: &[DynamicObject]) {
         self.by_uid.set(uid, (digest_of(objects), Instant::now()));
     }

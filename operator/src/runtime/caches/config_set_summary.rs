@@ -1,4 +1,5 @@
-//! What the operator keeps of a `ConfigSet` in lists and watches: its namespace and keys, without the values.
+//! The reduced form of a `ConfigSet` that the operator lists, watches and caches: its namespace and keys, without
+//! values.
 
 #![expect(clippy::zero_sized_map_values, reason = "JSON objects whose values are skipped")]
 
@@ -16,12 +17,11 @@ use super::request_summary::{ReferenceSummary, StatusSummary, seen_metadata};
 #[derive(Clone, Debug, Default, Serialize, Deserialize, Resource)]
 #[resource(inherit = ConfigSet)]
 pub struct ConfigSetSummary {
-    /// Names and UID.
+    /// Identity, versions and timestamps, without `managedFields`.
     #[serde(deserialize_with = "seen_metadata")]
     pub metadata: ObjectMeta,
     #[serde(default, skip_serializing)]
     spec: SpecKeys,
-    /// Where it stands.
     #[serde(default, skip_serializing)]
     pub status: StatusSummary,
 }
@@ -37,7 +37,7 @@ struct SpecKeys {
 }
 
 impl ConfigSetSummary {
-    /// Whether it is for the `ConfigNamespace` with this Kubernetes namespace and name.
+    /// Whether the set targets the `ConfigNamespace` with this Kubernetes namespace and name.
     pub fn is_for(&self, namespace: Option<&String>, name: &str) -> bool {
         self.metadata.namespace.as_ref() == namespace && self.spec.namespace_ref.name == name
     }
@@ -48,7 +48,7 @@ impl ConfigSetSummary {
         is_for_same && self.metadata.name != other.metadata.name
     }
 
-    /// The keys that it lists.
+    /// Returns the keys that the spec has values for.
     pub fn keys(&self) -> impl Iterator<Item = &String> {
         let spec = &self.spec;
         let maps = [&spec.values, &spec.json_values, &spec.secret_refs, &spec.binary_values];

@@ -9,18 +9,18 @@ use crate::error::{Error, NodeClientError};
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::UidMap;
 
-/// How one object is looked after.
+/// The current and last reconcile of one object.
 #[derive(Clone, Debug)]
 pub(crate) struct ReconcileState {
     pub(crate) kind: ControllerKind,
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// Since when it is looked at; none while it is not.
+    /// When the running reconcile started; `None` if none is running.
     pub(crate) running_since: Option<Instant>,
     pub(crate) last: Option<LastReconcile>,
 }
 
-/// How the last look at it ended.
+/// The outcome of an object's last finished reconcile.
 #[derive(Clone, Debug)]
 pub(crate) struct LastReconcile {
     pub(crate) finished_at: Instant,
@@ -28,14 +28,14 @@ pub(crate) struct LastReconcile {
     pub(crate) error: Option<String>,
 }
 
-/// How each object is looked after. Cheap to clone.
+/// The reconcile state of each object, by UID. Clones share state.
 #[derive(Clone, Default)]
 pub struct ReconcileLog {
     pub(crate) by_uid: UidMap<ReconcileState>,
 }
 
 impl ReconcileLog {
-    /// Somebody begins to look at `object`.
+    /// Records the start of a reconcile of `object`.
     pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
         let uid = object.uid().unwrap_or_default();
         let last = self.by_uid.get_with(&uid, |state| state.last.clone()).flatten();
@@ -53,7 +53,7 @@ impl ReconcileLog {
         );
     }
 
-    /// That look has ended. An object that was forgotten meanwhile stays so.
+    /// Records the end of a reconcile. Does nothing if the object was evicted meanwhile.
     pub fn end(&self, uid: &str, error: Option<&Error>) {
         self.by_uid.with(|all| {
             let state = all.get_mut(uid)?;
@@ -69,7 +69,7 @@ impl ReconcileLog {
     }
 }
 
-/// What failed, without a word that may repeat what is in an object, a Secret or a value.
+/// Describes `error` without any text that could quote an object, a Secret or a value.
 fn redact(error: &Error) -> String {
     let response = match error {
         Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {

@@ -1,5 +1,5 @@
-//! What the operator sees of a `PublishRequest` in lists and watches: names, and where it stands. Everything else is
-//! kept as text, if at all, and not parsed, so that an object nested too deeply cannot hide the others.
+//! The reduced form of a `PublishRequest` that the operator lists, watches and caches. Only names and state are parsed;
+//! the rest is skipped or kept as raw JSON, so that one deeply nested object cannot break the whole list.
 
 mod raw_object;
 
@@ -15,22 +15,21 @@ use serde_json::value::RawValue;
 use self::raw_object::RawObject;
 use crate::runtime::conditions;
 
-/// A `PublishRequest` as far as it matters before its turn.
+/// The fields of a `PublishRequest` that are needed to decide whether and when to reconcile it.
 #[derive(Clone, Debug, Default, Serialize, Resource)]
 #[resource(inherit = PublishRequest)]
 pub struct RequestSummary {
-    /// Names, UID, and what tools track it by.
+    /// Identity, versions and timestamps, plus only those labels and annotations that deployment tools track objects
+    /// by.
     pub metadata: ObjectMeta,
-    /// The reference.
     pub spec: SpecSummary,
-    /// The state.
     pub status: StatusSummary,
-    /// All of it, while it is open without a review and there is room.
+    /// The object's raw JSON, cached while the request is open and unreviewed and the cache has space.
     #[serde(skip)]
     whole: Option<RawObject>,
 }
 
-/// The parts that are parsed.
+/// The fields of a `RequestSummary` that are deserialized from the object.
 #[derive(Deserialize)]
 struct ParsedFields {
     #[serde(deserialize_with = "seen_metadata")]
@@ -51,7 +50,7 @@ impl<'de> Deserialize<'de> for RequestSummary {
             status,
             whole: None,
         };
-        // One with reviews is read anew at its turn: a review that was taken back a moment ago must not count.
+        // A request with reviews is re-read when it is reconciled, so that a just-retracted review is not relayed.
         if !summary.is_final() && summary.status.reviews.is_empty() {
             summary.whole = RawObject::try_new(text);
         }
@@ -59,37 +58,36 @@ impl<'de> Deserialize<'de> for RequestSummary {
     }
 }
 
-/// Part of the spec.
+/// The references and the key from a request's spec.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SpecSummary {
-    /// The reference.
+    /// The `ConfigNamespace` that the request targets.
     #[serde(default)]
     pub namespace_ref: ReferenceSummary,
-    /// The key.
+    /// The key to change; empty for a change set.
     #[serde(default)]
     pub key: String,
-    /// Its `ConfigSet`.
+    /// The `ConfigSet` that the request was created for, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set_ref: Option<ReferenceSummary>,
 }
 
-/// A reference.
+/// A reference to an object in the same Kubernetes namespace.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ReferenceSummary {
-    /// Name of the `ConfigNamespace`.
     #[serde(default)]
     pub name: String,
 }
 
-/// Part of the status.
+/// The status fields that scheduling and expiry depend on.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StatusSummary {
-    /// As in the status.
+    /// The request's state, such as `PendingReview`; `None` until it has been submitted.
     #[serde(default)]
     pub state: Option<String>,
-    /// As in the status.
+    /// The steps that the cluster has recorded, oldest first.
     #[serde(default)]
     pub recorded: Vec<StepSummary>,
     /// Whether a rollout may still change its `Delivered` condition.
@@ -100,7 +98,7 @@ pub struct StatusSummary {
         deserialize_with = "conditions::is_delivering"
     )]
     pub is_delivering: bool,
-    /// As many as there are.
+    /// Only the number of reviews is kept.
     #[serde(default, skip_serializing)]
     reviews: Vec<IgnoredAny>,
     #[serde(default, skip_serializing)]
@@ -109,18 +107,18 @@ pub struct StatusSummary {
     undone: Option<IgnoredAny>,
 }
 
-/// Part of a recorded step.
+/// The time and log index of a step in `status.recorded`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StepSummary {
-    /// When.
+    /// RFC 3339 timestamp.
     #[serde(default)]
     pub time: String,
-    /// Its log index.
+    /// Raft log index.
     #[serde(default)]
     pub(crate) index: i64,
 }
 
-/// Labels and annotations by which tools know the objects that they keep: Argo CD, Flux, Helm.
+/// Labels and annotations by which Argo CD, Flux and Helm track the objects that they manage.
 const TRACKING_KEYS: [&str; 6] = [
     "app.kubernetes.io/instance",
     "argocd.argoproj.io/instance",
@@ -131,35 +129,36 @@ const TRACKING_KEYS: [&str; 6] = [
 ];
 
 impl RequestSummary {
-    /// True once it is decided. A published one may still be undone: see [`Self::undo_until`].
+    /// Whether the request is in a terminal state. A published request may still be undone: see [`Self::undo_until`].
     pub fn is_final(&self) -> bool {
         let state = self.status.state.as_deref();
         matches!(state, Some("Published" | "Rejected" | "Withdrawn" | "Superseded"))
     }
 
-    /// When its undo window ends or has ended, unless it is undone.
+    /// Returns the end of the undo window, even if past. `None` if there is no window or the request was undone.
     pub fn undo_until(&self) -> Option<jiff::Timestamp> {
         let until = self.status.undo_until.as_ref().filter(|_| self.status.undone.is_none());
         until?.parse().ok()
     }
 
-    /// Whether its undo window is open. Undoing through Kubernetes needs the object, so it must stay.
+    /// Whether the undo window is open. The object must not be deleted meanwhile, as an undo through Kubernetes needs
+    /// it.
     pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
         self.undo_until().is_some_and(|until| now <= until)
     }
 
-    /// The whole object as it was seen, where it is kept and can be parsed.
+    /// Parses the cached JSON into the full object. `None` if it was not cached or is unparsable.
     pub fn full_object(&self) -> Option<PublishRequest> {
         self.whole.as_ref()?.parse()
     }
 
-    /// When it was decided, if it is.
+    /// Returns when the request reached its terminal state, if it has.
     pub fn finished_at(&self) -> Option<jiff::Timestamp> {
         let last = self.status.recorded.last().filter(|_| self.is_final())?;
         last.time.parse().ok()
     }
 
-    /// True if a tool would make the object again, or miss it.
+    /// Whether Argo CD, Flux or Helm manages the object, and so would recreate it or report it as missing.
     pub fn is_tracked(&self) -> bool {
         let maps = [&self.metadata.labels, &self.metadata.annotations];
         maps.into_iter().flatten().any(|map| !map.is_empty())
@@ -182,10 +181,10 @@ struct MetadataSummary {
     annotations: BTreeMap<String, String>,
 }
 
-/// `managedFields` is as deep as the value, so it must not be parsed either.
+/// Deserializes metadata without `managedFields`, which is nested as deeply as the request's value.
 pub(super) fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
     let summary = MetadataSummary::deserialize(deserializer)?;
-    // An annotation may be as large as the value; of all of them only those that track are of use.
+    // An annotation can be as large as the value, so keep only the tracking ones.
     let tracking = |mut all: BTreeMap<String, String>| {
         all.retain(|name, _| TRACKING_KEYS.contains(&name.as_str()));
         Some(all)

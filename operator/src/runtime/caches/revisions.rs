@@ -1,4 +1,5 @@
-//! What makes requests look again: their config namespace is declared, or declared anew. Not each number in its status is.
+//! Tracks the cluster, revision and freeze state of each `ConfigNamespace`, so that dependent objects are reconciled
+//! only when one of those changes rather than on every status update.
 
 use confman_crds::ConfigNamespace;
 use confman_translate::terms::FROZEN;
@@ -8,28 +9,27 @@ pub use crate::compat::in_runtime_caches_revisions::*;
 use crate::runtime::conditions::is_true;
 use crate::uid_map::UidMap;
 
-/// Which cluster knows the namespace, at which revision, and whether it is frozen.
+/// The cluster ID, revision and frozen flag from a `ConfigNamespace`'s status.
 type Declaration = (Option<String>, Option<i64>, bool);
 
-/// How each namespace was last seen to be declared. Cheap to clone.
+/// The last observed declaration of each `ConfigNamespace`, by UID. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Revisions {
     pub(crate) by_uid: UidMap<Declaration>,
 }
 
-/// How a namespace's declaration differs from when it was last seen.
+/// How a namespace's declaration differs from the previous observation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DeclarationChange {
-    /// It is the same.
     None,
-    /// It is seen for the first time, is declared differently, or a freeze has begun or ended.
+    /// First observation, a new revision, or a freeze has begun or ended.
     Declaration,
-    /// Another cluster has it now, as after a restore.
+    /// The namespace now belongs to a different cluster ID, as after a restore.
     Cluster,
 }
 
 impl Revisions {
-    /// Records how it is declared, and returns what has changed.
+    /// Stores the namespace's current declaration and returns how it changed.
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> DeclarationChange {
         let status = config_namespace.status.as_ref();
         let declared = status.map_or((None, None, false), |status| {
@@ -47,7 +47,7 @@ impl Revisions {
         }
     }
 
-    /// True if its requests have reason to look again.
+    /// Like `record`, but returns only whether anything changed, in which case dependent objects need a reconcile.
     pub fn record_and_check_changed(&self, config_namespace: &ConfigNamespace) -> bool {
         self.record(config_namespace) != DeclarationChange::None
     }

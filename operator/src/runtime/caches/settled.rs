@@ -1,5 +1,5 @@
-//! Requests whose objects show all that the cluster says of them. While neither changes, nobody reads the object again: what
-//! the operator writes comes back to it from the watch, and so does what it tells the cluster.
+//! Remembers which requests have an up-to-date status, so that they are not read again until the object or the
+//! cluster's view changes. Without this, the operator's own writes to either would trigger full reconciles.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash as _, Hasher as _};
@@ -9,26 +9,27 @@ use confman_api::internal::PublishRequestView;
 pub use crate::compat::in_runtime_caches_settled::*;
 use crate::uid_map::UidMap;
 
-/// Version of each object, by UID, and a hash of the cluster's view of it. Cheap to clone.
+/// The resource version of each up-to-date request and a hash of the cluster's view of it, by UID. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct SyncedRequests {
     pub(crate) by_uid: UidMap<(String, u64)>,
 }
 
 impl SyncedRequests {
-    /// The object shows `view` at `version`, and no review in it waits for anything.
+    /// Records that the object at resource `version` reflects `view` and has no review left to relay.
     pub fn remember(&self, uid: &str, version: String, view: &PublishRequestView) {
         self.by_uid.set(uid, (version, hash(view)));
     }
 
-    /// Whether the object is as it was.
+    /// Whether the object is still at the recorded resource version.
     pub fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
         self.by_uid
             .get_with(uid, |(at, _)| Some(at.as_str()) == version)
             .unwrap_or(false)
     }
 
-    /// Whether `version` is at least as new as the one that is known. Versions are numbers that grow; of others nobody can tell.
+    /// Whether `version` is at least the recorded resource version, or none is recorded. False if either is not a
+    /// number.
     pub fn is_at_least_recorded(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let is_current =
@@ -36,7 +37,7 @@ impl SyncedRequests {
         self.by_uid.get_with(uid, is_current).unwrap_or(true)
     }
 
-    /// Whether it shows `view`.
+    /// Whether the recorded status reflects `view`.
     pub fn matches_view(&self, uid: &str, view: &PublishRequestView) -> bool {
         self.by_uid
             .get_with(uid, |(_, recorded)| *recorded == hash(view))

@@ -1,4 +1,4 @@
-//! The objects that the controllers have seen, as their watches keep them.
+//! The reflector stores (informer caches) of all watched kinds.
 
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
@@ -8,21 +8,17 @@ use super::config_set_summary::ConfigSetSummary;
 use super::request_summary::RequestSummary;
 use crate::names::ClusterNames;
 
-/// What is there, a moment old at most while the watches work: what it lacks may just be new. Cheap to clone.
+/// Cached objects of every watched kind. The caches lag slightly, so a missing object may just be new. Cheap to clone.
 #[derive(Clone)]
 pub struct Stores {
-    /// Clusters.
     pub clusters: Store<ConfmanCluster>,
-    /// Namespaces.
     pub namespaces: Store<ConfigNamespace>,
-    /// Requests.
     pub requests: Store<RequestSummary>,
-    /// `ConfigSet`s.
     pub sets: Store<ConfigSetSummary>,
 }
 
 impl Default for Stores {
-    /// Nothing, for ever.
+    /// Returns empty stores that no watch feeds.
     fn default() -> Self {
         Self {
             clusters: reflector::store().0,
@@ -34,7 +30,7 @@ impl Default for Stores {
 }
 
 impl Stores {
-    /// Waits until every kind was listed once; false if that will never be.
+    /// Waits for the initial list of every kind. Returns false if a watch was dropped first.
     pub async fn wait_until_ready(&self) -> bool {
         self.clusters.wait_until_ready().await.is_ok()
             && self.namespaces.wait_until_ready().await.is_ok()
@@ -42,7 +38,8 @@ impl Stores {
             && self.sets.wait_until_ready().await.is_ok()
     }
 
-    /// The cluster that `request` is for, which may be in another Kubernetes namespace; none where its config namespace has not been seen.
+    /// Returns the cluster of `request`, possibly in another Kubernetes namespace. `None` if its `ConfigNamespace` is
+    /// not cached.
     pub fn cluster_of(&self, request: &RequestSummary) -> Option<ClusterNames> {
         let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
         self.namespaces
@@ -50,7 +47,7 @@ impl Stores {
             .map(|found| ClusterNames::referred_to_by(&found))
     }
 
-    /// Whether `request` is for `cluster`; also true where its config namespace has not been seen yet.
+    /// Whether `request` targets `cluster`. Also true if its `ConfigNamespace` is not cached yet.
     pub fn may_target(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool {
         self.cluster_of(request).is_none_or(|found| found == *cluster)
     }

@@ -1,4 +1,5 @@
-//! Since when nodes have not answered. Most are back in a moment: nobody asks what became of one before that is over.
+//! Tracks how long nodes have been unreachable. Most come back quickly, so the cluster controller investigates a node
+//! only after a delay.
 
 use std::time::{Duration, Instant};
 
@@ -7,14 +8,14 @@ use confman_api::internal::NodeStatus;
 pub use crate::compat::in_runtime_caches_unreachable::*;
 use crate::uid_map::UidMap;
 
-/// The nodes of each cluster, by UID of its object, in ordinal order. Cheap to clone.
+/// When each node stopped responding, by cluster UID and pod ordinal. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct UnreachableNodes {
     pub(crate) since: UidMap<Vec<Option<Instant>>>,
 }
 
 impl UnreachableNodes {
-    /// How long each node has been silent that gave no answer now, as far as this operator knows.
+    /// Records which nodes responded, and returns for each of the others how long this process has seen it unreachable.
     pub(crate) fn record(&self, uid: &str, statuses: &[Option<NodeStatus>]) -> Vec<Option<Duration>> {
         self.since.change(uid, |since| {
             since.resize(statuses.len(), None);

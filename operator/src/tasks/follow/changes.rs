@@ -1,4 +1,4 @@
-//! Which objects some changes of a cluster are about.
+//! Accumulates events from a cluster's change stream, and decides which Kubernetes objects they affect.
 
 use std::collections::BTreeSet;
 
@@ -8,25 +8,24 @@ use confman_crds::ConfigNamespace;
 
 use crate::runtime::conditions::SCHEMA_VALID;
 
-/// Changes that came together, each place and request once.
+/// A deduplicated batch of changes from one cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChangeBatch {
-    /// Where something happened, and whether others may see it through inheritance.
+    /// Paths of the changed namespaces, each with whether descendants can inherit the change.
     paths: BTreeSet<(NamespacePath, bool)>,
-    /// Ids of requests that have moved.
+    /// IDs of the publish requests that changed.
     requests: BTreeSet<String>,
-    /// Keys that have another value, or none any more, with their namespaces.
+    /// Keys whose value was changed or deleted, with their namespaces.
     values: BTreeSet<(ConfigKey, NamespacePath)>,
-    /// Namespaces with new settings, which may freeze their descendants too.
+    /// Namespaces with new settings, which may also freeze their descendants.
     settings_changed: BTreeSet<NamespacePath>,
-    /// Namespaces whose settings or `final` keys have changed, or that are gone.
+    /// Namespaces that were deleted, or whose settings or `final` keys changed.
     rules_changed: BTreeSet<NamespacePath>,
-    /// Whether what governs the cluster as a whole has changed: who declares what, among it.
+    /// Whether cluster-wide governance changed, including who may declare which namespace.
     is_cluster_wide: bool,
 }
 
 impl ChangeBatch {
-    /// One more.
     pub(super) fn add(&mut self, change: &ChangeView) {
         self.is_cluster_wide |= change.action == AuditAction::ClusterGoverned;
         if matches!(
@@ -54,18 +53,17 @@ impl ChangeBatch {
             .extend(change.request.as_ref().map(|request| request.id.to_string()));
     }
 
-    /// True if there are none.
     pub(super) fn is_empty(&self) -> bool {
         self.paths.is_empty()
     }
 
-    /// Whether the request with this UID has moved.
+    /// Whether the batch contains a change to the request with this UID.
     pub(super) fn affects_request(&self, uid: Option<&str>) -> bool {
         uid.is_some_and(|uid| self.requests.contains(uid))
     }
 
-    /// The namespaces in which `key` has another value than before: whatever else was asked for there is outdated.
-    /// A change set has no `key`, and any key may be one of its own.
+    /// Returns the namespaces in which the value of `key` changed, which makes open requests for it outdated. An empty
+    /// `key`, as in a change set, matches every key.
     pub(super) fn paths_with_changed_value(&self, key: &str) -> impl Iterator<Item = &NamespacePath> {
         let matching = self
             .values
@@ -74,13 +72,14 @@ impl ChangeBatch {
         matching.map(|(_, namespace)| namespace)
     }
 
-    /// Whether `key` has another value in `path`, an ancestor or a descendant. That changes what a request for it replaces,
-    /// reveals or reaches.
+    /// Whether `key` changed in `path`, an ancestor or a descendant. That alters which value a request for it would
+    /// replace or expose, and which namespaces would inherit it.
     pub(super) fn affects_value(&self, key: &str, path: &str) -> bool {
         is_related(self.paths_with_changed_value(key), path)
     }
 
-    /// Whether `path`, an ancestor or a descendant has other rules. All of them can bind a request for `path`.
+    /// Whether the rules of `path`, an ancestor or a descendant changed. All of these can apply to a request for
+    /// `path`.
     pub(super) fn affects_rules(&self, path: &str) -> bool {
         is_related(self.rules_changed.iter(), path)
     }
@@ -93,7 +92,7 @@ impl ChangeBatch {
         self.settings_changed.iter().any(covers)
     }
 
-    /// Whether `object` shows something that has changed.
+    /// Whether the status or the projections of `object` may need an update.
     pub(super) fn affects_namespace(&self, object: &ConfigNamespace) -> bool {
         if self.is_cluster_wide || self.affects_settings(&object.spec.path) {
             return true;
@@ -111,7 +110,7 @@ impl ChangeBatch {
     }
 }
 
-/// Whether one of `places` is `path`, an ancestor or a descendant of it.
+/// Whether any of `paths` is `path` itself, an ancestor or a descendant.
 fn is_related<'a>(mut paths: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
     let path = NamespacePath::parse(path);
     path.is_ok_and(|path| paths.any(|other| *other == path || other.is_below(&path) || path.is_below(other)))

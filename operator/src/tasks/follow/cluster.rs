@@ -1,4 +1,5 @@
-//! The changes of one cluster, as its nodes tell them: wakes what they are about, and tells who asked over HTTP.
+//! Watches one cluster's change stream. Triggers reconciles of the affected objects, and publishes Events for changes
+//! made over HTTP.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,27 +21,26 @@ use crate::runtime::connect::{self, Reachability};
 use crate::runtime::context::{EventSpec, SharedContext};
 use crate::uid_map::Forget as _;
 
-/// Changes that follow each other this closely wake once.
+/// Changes within this time of the first are batched into one round of triggers.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
-/// Pause after each waking, so that a storm of changes is no storm of reconciles.
+/// Pause after each batch, so that a burst of changes does not cause a burst of reconciles.
 const BATCH_COOLDOWN: Duration = Duration::from_millis(800);
-/// Events between two wakings; the numbers in status tell of the others.
+/// Changes beyond this limit get no Event, and show only in the status counters.
 const MAX_EVENTS_PER_BATCH: usize = 20;
-/// A stream is opened anew after this, with the credential that is valid then.
+/// The stream is reopened after this long, to pick up a renewed client certificate.
 const MAX_STREAM_AGE: Duration = Duration::from_mins(10);
-/// Pause before a cluster is tried again that is not ready.
+/// Delay before reconnecting after an error, or to a cluster that is not ready.
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 
-/// A cluster, as namespaces refer to it.
+/// Identifies a cluster whose change stream is watched.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct WatchedCluster {
-    /// Where its object is.
     pub(super) names: ClusterNames,
-    /// Its identity: another one under this name is another cluster.
+    /// The cluster ID, which tells a recreated or restored cluster from its predecessor of the same name.
     pub(super) id: String,
 }
 
-/// Follows it for ever.
+/// Watches `cluster` forever, reconnecting as needed and resuming after the last event.
 pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers, context: &SharedContext) {
     let mut last_id = None;
     loop {
@@ -78,12 +78,12 @@ struct ChangeStream<'a> {
 }
 
 impl ChangeStream<'_> {
-    /// Listens until it is time for a new credential.
+    /// Processes changes until an error, or until the stream reaches `MAX_STREAM_AGE`.
     async fn process_changes(&mut self) -> Result<(), ClientError> {
         let end = Instant::now() + MAX_STREAM_AGE;
         let (mut changes, mut flush_at, mut event_count) = (ChangeBatch::default(), end, 0);
         loop {
-            // Looked at first: a stream that never pauses must not keep anybody asleep.
+            // Flush before reading on, so that a stream that never pauses cannot starve the controllers.
             if !changes.is_empty() && flush_at <= Instant::now() {
                 self.trigger_affected(&std::mem::take(&mut changes));
                 (flush_at, event_count) = (end, 0);
@@ -123,7 +123,7 @@ impl ChangeStream<'_> {
         }
     }
 
-    /// Has the `ConfigSet`s of `namespaces` compared with the live values.
+    /// Triggers the `ConfigSet`s of `namespaces`, which then check for drift.
     fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
         for set in self.context.known.sets.state() {
             let mut namespaces = namespaces.iter();
@@ -144,7 +144,7 @@ impl ChangeStream<'_> {
         let is_affected = |object: &ConfigNamespace| self.is_in_cluster(object) && changes.affects_namespace(object);
         self.triggers
             .trigger_namespaces(&self.context.known.namespaces.state_filter(is_affected));
-        // Those for a key that has another value now are outdated: whoever is asked to review them must read so.
+        // A request is outdated once its key has a new value, and its status must show that to reviewers.
         let is_affected = |request: &RequestSummary| {
             let has_changed = changes.affects_request(request.metadata.uid.as_deref());
             if request.is_final() {
@@ -159,7 +159,7 @@ impl ChangeStream<'_> {
         };
         for request in self.context.known.requests.state_filter(is_affected) {
             if self.request_matches(&request, |path| changes.affects_rules(path)) {
-                // A review that was refused under the old rules may count now.
+                // A review that was rejected under the old rules may be accepted now.
                 self.context.answers.by_uid.forget(&request.uid().unwrap_or_default());
             }
             let _ = self
@@ -169,7 +169,7 @@ impl ChangeStream<'_> {
         }
     }
 
-    /// Whether a request is for a namespace of this cluster whose path `matches`.
+    /// Whether `request` targets a namespace of this cluster whose path satisfies `matches`.
     fn request_matches(&self, request: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
         let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
         let object = self.context.known.namespaces.get(&name);
@@ -180,7 +180,8 @@ impl ChangeStream<'_> {
         ClusterNames::referred_to_by(object) == self.cluster.names
     }
 
-    /// Tells on the namespace what people do over HTTP: there is no object that would show it. True if it did.
+    /// Publishes an Event on the `ConfigNamespace` for a change made over HTTP, which has no object of its own. Returns
+    /// false if the change gets no Event.
     async fn publish_change_event(&self, change: &ChangeView) -> bool {
         let Some(event) = event_for_change(change) else {
             return false;
@@ -195,7 +196,8 @@ impl ChangeStream<'_> {
     }
 }
 
-/// What an Event says of `change`; none for what an object shows, or nobody asked for.
+/// Builds the Event for `change`. `None` if a `PublishRequest` object already shows it, or it is not a user's request
+/// or write.
 fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     let actor = change.actor.as_ref()?;
     let (reason, verb) = match change.action {
@@ -241,7 +243,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     })
 }
 
-/// Requests without an object are named by the nodes; the others by the UID of their object.
+/// Whether the request was opened over HTTP. Nodes name those `pr-…`; the others use their object's UID.
 fn is_http_request(id: &RequestId) -> bool {
     id.as_str().starts_with("pr-")
 }

@@ -7,21 +7,18 @@ use kube::runtime::reflector::ObjectRef;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 
-/// Where to ring for an object that is to be looked at.
+/// Senders that trigger a reconcile of an object, one for each controller.
 #[derive(Clone)]
 pub struct Triggers {
-    /// For namespaces.
     pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,
-    /// For requests.
     pub requests: UnboundedSender<ObjectRef<RequestSummary>>,
-    /// For `ConfigSet`s.
     pub sets: UnboundedSender<ObjectRef<ConfigSetSummary>>,
-    /// For the rollouts and watches of namespaces.
+    /// Triggers the rollout controller, which also reconciles `ConfigNamespace`s.
     pub rollouts: UnboundedSender<ObjectRef<ConfigNamespace>>,
 }
 
 impl Triggers {
-    /// Rings for `objects`. A controller that is gone needs no waking.
+    /// Triggers the namespace and rollout controllers for `objects`, ignoring a controller that has stopped.
     pub(crate) fn trigger_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
         for object in objects {
             for controller in [&self.namespaces, &self.rollouts] {

@@ -1,14 +1,14 @@
-//! Compares an object as it was installed with what the API server has, which writes defaults into it.
+//! Compares an object from the install manifest with the stored one, ignoring defaults that the API server fills in.
 
 use serde_json::{Map, Value};
 
-/// Members that are not of the object's content: who it is, and where the webhook is, which admission and the installation
-/// choose. Whoever answers elsewhere cannot sign, and the policies check what they write.
+/// Fields that are not compared: identity, status, and the webhook's address and CA, which admission and the
+/// installation set. A webhook at another address cannot sign, and the policies check what it writes.
 const IGNORED_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "status", "clientConfig"];
-/// What the API server writes where nothing is said.
+/// Field values that the API server fills in by default.
 const DEFAULTS: [(&str, &str); 2] = [("matchPolicy", "Equivalent"), ("scope", "*")];
 
-/// The first place where the two differ, such as `spec.validations[2].expression`.
+/// Returns the path of the first difference, such as `spec.validations[2].expression`.
 pub(super) fn first_difference(installed: &Value, found: &Value) -> Option<String> {
     let path = difference_path(installed, found)?;
     Some(path.trim_start_matches('.').to_owned())
@@ -36,7 +36,7 @@ fn difference_path(installed: &Value, found: &Value) -> Option<String> {
     }
 }
 
-/// Names of the members that say something.
+/// Returns the names of the fields that are not ignored, empty or at their default.
 fn significant_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     let is_default = |name: &str, value: &Value| {
         let is_server_default = DEFAULTS

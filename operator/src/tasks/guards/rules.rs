@@ -1,21 +1,20 @@
-//! Validation rules in the definitions of our kinds that keep specs and reviews as people wrote them: those that this version of the
-//! operator was made with must be there. The others catch mistakes. They, more rules, and other words in the messages, are of another version
-//! and no harm.
+//! Checks that the CRDs still have the validation rules that protect specs and reviews from tampering. Other rules only
+//! catch mistakes and may differ between versions, so they, extra rules and reworded messages are ignored.
 
 use serde_json::Value;
 
-/// Member of a schema with its rules.
+/// The schema field that holds the CEL rules.
 const RULES_FIELD: &str = "x-kubernetes-validations";
 
-/// What the definition `found` lacks of `installed`, in any version that it serves: the first rule, by its message and place.
+/// Returns the path and message of the first security rule of `installed` that a served version of `found` lacks.
 pub(super) fn first_missing_rule(installed: &Value, found: &Value) -> Option<String> {
     let schema = |version: &Value| version["schema"]["openAPIV3Schema"].clone();
     let versions = |crd: &Value| crd["spec"]["versions"].as_array().cloned().unwrap_or_default();
-    // There is one version of each kind.
+    // Each installed CRD has exactly one version.
     let expected = versions(installed).first().map(schema)?;
     let mut served = versions(found).into_iter().filter(|version| version["served"] == true);
     served.find_map(|version| {
-        // Without the subresource, reviews could be written past the policies that watch it.
+        // Without the subresource, reviews could be written in a way that bypasses the policies on it.
         let has_status = version["subresources"]["status"].is_object();
         let no_status = || (!has_status).then(|| ".subresources: status is a subresource".to_owned());
         let missing = missing_rule_in_schema(&expected, &schema(&version)).or_else(no_status)?;
@@ -44,13 +43,13 @@ fn missing_rule_in_schema(installed: &Value, found: &Value) -> Option<String> {
     }
 }
 
-/// Whether a rule looks at what was there before, or at who reviews.
+/// Whether `rule` protects against tampering, which is assumed if it refers to `oldSelf` or to the reviews.
 fn is_security_rule(rule: &Value) -> bool {
     let text = rule["rule"].as_str().unwrap_or_default();
     text.contains("oldSelf") || text.contains("reviews")
 }
 
-/// Whether one of `rules` asks for the same as `wanted`.
+/// Whether `rules` has one with the same expression and `optionalOldSelf` as `expected`.
 fn contains_rule(rules: &[Value], expected: &Value) -> bool {
     let same = |rule: &Value| {
         ["rule", "optionalOldSelf"]

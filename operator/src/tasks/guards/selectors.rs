@@ -1,10 +1,11 @@
-//! The namespace selectors that platforms add to webhooks. GKE Autopilot excludes its own namespaces, without an opt-out.
+//! Tolerates the namespace exclusions that platforms add to webhooks. GKE Autopilot excludes its own, with no opt-out.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// Set by the API server. An exclusion by any other label is no fixed list: whoever may label a namespace could leave and return.
+/// Set by the API server, so it yields a fixed list. With any other label, a user who may label a namespace could take
+/// it out of the webhook's scope and back.
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
 /// Removes from each webhook of `configuration` the requirements that only exclude namespaces by name, and returns those names.

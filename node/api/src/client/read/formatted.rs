@@ -1,4 +1,5 @@
-//! Values in the forms that programs take as they are: text, bytes, YAML, environment files, Java properties.
+//! Client methods that read values in a format that applications consume directly: text, bytes, YAML, dotenv or Java
+//! properties.
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -11,25 +12,25 @@ use crate::client::{Client, ClientError};
 use crate::reading::{Representation, ViewRepresentation};
 use crate::target::key_path;
 
-/// Header with the number of the version.
+/// Response header with the version number of the value.
 const VERSION_HEADER: &str = "confman-version";
 
-/// A value as it was asked for.
+/// A value in the requested representation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FormattedValue {
     /// Media type, with its parameters.
     pub media_type: String,
-    /// All of the answer.
+    /// The raw response body.
     pub bytes: Vec<u8>,
-    /// Number of the version.
+    /// Version number of the value.
     pub version: u64,
     /// Digest of the value.
     pub digest: Digest,
 }
 
 impl Client {
-    /// The live value of a key in one of its forms; none when there is none (or it may not be seen). Bytes have no form as
-    /// text: that is refused with 406.
+    /// Reads the live value of a key in the given representation. Returns `None` if it does not exist or the caller may
+    /// not read it. Requesting a binary value as text fails with 406.
     pub async fn formatted_value(
         &self,
         namespace: &NamespacePath,
@@ -39,7 +40,7 @@ impl Client {
         self.get_formatted(value_path(namespace, key), form).await
     }
 
-    /// Likewise, as the namespace sees it.
+    /// Like [`Self::formatted_value`], but reads the effective value, which may be inherited.
     pub async fn formatted_effective_value(
         &self,
         namespace: &NamespacePath,
@@ -50,8 +51,8 @@ impl Client {
             .await
     }
 
-    /// What a namespace sees, as a file of text. Other forms than JSON come whole, or not at all beyond the limits `view` and
-    /// `view-bytes` (406); JSON is the first page.
+    /// Reads a namespace's effective view as a text file. JSON returns the first page. Other formats return the whole
+    /// view, or fail with 406 if it exceeds the limit `view` or `view-bytes`.
     pub async fn effective_file(
         &self,
         namespace: &NamespacePath,

@@ -1,4 +1,4 @@
-//! What a namespace sees, what a key was, what is being changed and what waits to be approved.
+//! Client methods that read effective views, key history, drafts and publish requests.
 
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
@@ -14,16 +14,16 @@ use crate::listing::{Page, Paging};
 use crate::publish_request::{PublishRequestItem, PublishRequestView};
 use crate::target::{DIFF, key_path, suffixed_path};
 
-/// Which publish requests are listed; the default is all that the caller may read.
+/// Selects the publish requests to list. The default is all that the caller may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RequestFilter {
-    /// Only those of this namespace and the ones below it.
+    /// Only requests in this namespace and its descendants.
     pub namespace: Option<NamespacePath>,
-    /// Only those in this state.
+    /// Only requests in this state.
     pub state: Option<RequestState>,
-    /// Only those that this principal asked for.
+    /// Only requests that this principal submitted.
     pub submitter: Option<Principal>,
-    /// Only those that the caller can approve, or publish, now.
+    /// Only requests that the caller can approve or publish now.
     pub waiting_for_me: bool,
 }
 
@@ -44,7 +44,7 @@ impl RequestFilter {
 }
 
 impl Client {
-    /// One page of what a namespace sees.
+    /// Lists one page of a namespace's effective view: its own and inherited values.
     pub async fn effective(
         &self,
         namespace: &NamespacePath,
@@ -58,7 +58,7 @@ impl Client {
         .await
     }
 
-    /// One key as its namespace sees it; none when there is none (or it may not be seen).
+    /// Reads the effective value of a key. Returns `None` if it does not exist or the caller may not read it.
     pub async fn effective_value(
         &self,
         namespace: &NamespacePath,
@@ -68,8 +68,8 @@ impl Client {
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
-    /// One page of the versions of a key, newest first, with or without `values`; none if there never was such a key (or it
-    /// may not be seen).
+    /// Lists one page of a key's versions, newest first, optionally with `values`. Returns `None` if the key never
+    /// existed or the caller may not read it.
     pub async fn history(
         &self,
         namespace: &NamespacePath,
@@ -82,8 +82,8 @@ impl Client {
         not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
-    /// What changed from one version of a key to another, 0 for no value; by default from the one before to the live one.
-    /// None when either is not there (any more).
+    /// Compares two versions of a key, by default the previous one with the live one; version 0 means no value. Returns
+    /// `None` if either version does not exist or has expired.
     pub async fn version_diff(
         &self,
         namespace: &NamespacePath,
@@ -95,7 +95,7 @@ impl Client {
         not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
-    /// One page of the drafts of a namespace.
+    /// Lists one page of a namespace's drafts.
     pub async fn drafts(&self, namespace: &NamespacePath, paging: &Paging) -> Result<Page<DraftView>, ClientError> {
         self.get(
             self.read_query()
@@ -105,13 +105,13 @@ impl Client {
         .await
     }
 
-    /// The draft of a key; none when there is none.
+    /// Reads the draft of a key, or `None` if it has none.
     pub async fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<DraftView>, ClientError> {
         let path = format!("/api/v1/drafts{}", key_path(namespace, key));
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
-    /// One page of publish requests, the last submitted first. A page may be empty and not be the last.
+    /// Lists one page of publish requests, newest first. An empty page is not necessarily the last.
     pub async fn publish_requests(
         &self,
         filter: &RequestFilter,
@@ -121,7 +121,7 @@ impl Client {
         self.get(query.into_path("/api/v1/publish-requests")).await
     }
 
-    /// One publish request, with what a reviewer needs to know of it.
+    /// Reads a publish request with its review details.
     pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         let path = format!("/api/v1/publish-requests/{id}");
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)

@@ -1,4 +1,4 @@
-//! The methods of the operator's client. What is signed in their bodies is from the published vectors.
+//! Calls each method of the operator's client. The signatures in the bodies come from the published test vectors.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ use crate::routes::RouteId;
 
 const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
 
-/// Calls the method of a route of the courier; false for any other.
+/// Calls the client method of an internal route. Returns `false` for any other route.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the test fails for a route that has no arm"
@@ -82,7 +82,7 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
     true
 }
 
-/// The published stamp of this kind.
+/// Returns the test vector's stamp for the statement type `S`.
 fn signed<S: Statement + DeserializeOwned>() -> Signed<S> {
     let vectors: Value = serde_json::from_str(STAMPS).expect("JSON");
     let mut stamps = vectors["stamps"].as_array().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! What is sent: bodies, headers, queries.
+//! Checks the bodies, headers and query strings that the client sends.
 
 use std::time::Duration;
 

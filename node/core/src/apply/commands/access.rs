@@ -1,4 +1,4 @@
-//! Commands on identity, stamp keys and API keys.
+//! Handlers for the commands on identity settings, stamp keys and API keys.
 
 pub(super) mod add_stamp_key;
 pub(super) mod issue_api_key;

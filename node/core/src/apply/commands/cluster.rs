@@ -1,4 +1,4 @@
-//! Commands on the cluster as a whole.
+//! Handlers for the cluster-wide commands.
 
 pub(super) mod compare_replicas;
 pub(super) mod govern_cluster;

@@ -1,4 +1,4 @@
-//! Commands on keys, their drafts and their versions.
+//! Handlers for the commands on keys, drafts and versions.
 
 pub(super) mod delete_draft;
 pub(super) mod delete_entry;

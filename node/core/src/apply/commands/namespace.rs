@@ -1,4 +1,4 @@
-//! Commands on config namespaces, their schemas and their webhooks.
+//! Handlers for the commands on config namespaces, their schemas and their webhooks.
 
 pub(super) mod declare_namespace;
 pub(super) mod delete_namespace;

@@ -1,4 +1,4 @@
-//! Commands on publish requests.
+//! Handlers for the commands on publish requests.
 
 pub(super) mod approve_request;
 pub(super) mod open_request;

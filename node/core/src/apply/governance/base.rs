@@ -1,4 +1,4 @@
-//! What a change of governance was made against: approving it must not undo what was changed since.
+//! Binds a governance request to the state that it was based on, so that approving it cannot revert later changes.
 
 use crate::apply::context::{ApplyResult, Context};
 use crate::cluster::ClusterGovernance;
@@ -9,8 +9,8 @@ use crate::outcome::Rejection;
 use crate::publish_request::{GovernanceChange, GovernanceContent, Operation};
 use crate::state::StateView;
 
-/// The digest that an approval of `change` binds to, as of now. The revision of the namespace tells of its settings; the
-/// description of a key and the identity have none, so their digest is part of it.
+/// Computes the digest that an approval of `change` binds to, from the current state. The namespace revision covers the
+/// settings. Key metadata and identity have no revision, so their digest is included instead.
 pub(crate) fn content_digest<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
@@ -18,7 +18,7 @@ pub(crate) fn content_digest<V: StateView>(
     base_revision: u64,
 ) -> ApplyResult<Digest, V> {
     let base_digest = match change {
-        // A key is added to those that are there, whichever they are.
+        // The revision covers settings, and adding a stamp key does not depend on the existing keys.
         GovernanceChange::Settings(_) | GovernanceChange::StampKey(_) => None,
         GovernanceChange::Entry { key, meta: _ } => context.entry(namespace, key)?.as_ref().map(meta_digest),
         GovernanceChange::Identity(_) => Some(Digest::of_canonical(&context.cluster()?.identity)),

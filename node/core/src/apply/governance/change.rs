@@ -1,5 +1,5 @@
-//! Creates and changes config namespaces, wherever that was asked for: what tightens holds at once, what loosens becomes
-//! a request that others decide.
+//! Creates and updates config namespaces, for both HTTP and `ConfigNamespace` objects. A change that tightens
+//! governance applies immediately; one that loosens it opens a governance request.
 
 use std::sync::Arc;
 
@@ -28,11 +28,11 @@ use super::base::content_digest;
 use super::initial_roles;
 use super::rules::{self, check_root_admins, check_workflow_in_hierarchy, find_loosenings, loosening_needs_approval};
 
-/// What a namespace is asked to be.
+/// The desired state of a namespace, and who requests it.
 pub(crate) struct DesiredNamespace<'a> {
     pub(crate) path: &'a NamespacePath,
     pub(crate) settings: &'a NamespaceSettings,
-    /// The object that asks, and its stamp; none over HTTP.
+    /// The requesting `ConfigNamespace` object and its stamp; `None` over HTTP.
     pub(crate) claim: Option<(&'a Claim, &'a Signed<GovernanceStatement>)>,
     pub(crate) caller: &'a Caller,
 }
@@ -46,7 +46,8 @@ impl DesiredNamespace<'_> {
         self.claim.map(|(_, stamp)| stamp_digest(stamp))
     }
 
-    /// The change to submit for approval. `asked_before` is what an earlier request asked for and was not granted.
+    /// Builds the change to submit for approval. `earlier_loosenings` are those of an earlier request that was not
+    /// approved.
     fn to_settings_change(&self, loosened: Vec<Loosening>, earlier_loosenings: &[Loosening]) -> SettingsChange {
         SettingsChange {
             settings: self.settings.clone(),
@@ -59,13 +60,13 @@ impl DesiredNamespace<'_> {
     }
 }
 
-/// Creates a namespace below the nearest of `ancestors`.
+/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin go into a governance request.
 pub(crate) fn create<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     ancestors: &Lineage,
 ) -> ApplyResult<StateUpdate, V> {
-    // `/` exists from bootstrap on, so only a state without a cluster has none.
+    // `/` exists from bootstrap on, so only an uninitialised cluster has no ancestors.
     let parent = ancestors.first().ok_or(Rejection::ClusterNotInitialised)?;
     let actor = &desired.caller.actor;
     authorize(actor, Action::Govern, ancestors, &parent.path)?;
@@ -120,6 +121,7 @@ pub(crate) fn create<V: StateView>(
     open_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }
 
+/// Rejects a path that is already the full path of a live key.
 fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<(), V> {
     let Some((above, name)) = path.split_last() else {
         return Ok(());
@@ -133,8 +135,8 @@ fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &Namespac
     }
 }
 
-/// Where keys of an earlier namespace are, or other namespaces below, nothing may hold that would have to be asked for
-/// there: shorter retention, or roles of people who could not read what is kept.
+/// If the path has history from a deleted namespace, or already has descendants, rejects settings that would need
+/// approval there: shorter retention, or roles that would expose the history.
 fn check_existing_history<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -163,7 +165,8 @@ fn check_existing_history<V: StateView>(
     Ok(())
 }
 
-/// A namespace put between others governs the ones below it: their admins must agree, and nothing may get looser there.
+/// A namespace inserted above existing ones governs them, so the caller must be an admin of each and must loosen
+/// nothing.
 fn check_descendants<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -193,7 +196,7 @@ fn check_descendants<V: StateView>(
     Ok(())
 }
 
-/// Changes `present`, the first of `lineage`: at once, or by a request where it gets looser.
+/// Updates the first namespace of `lineage` immediately, or opens a governance request if the change is a loosening.
 pub(crate) fn update<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -235,7 +238,7 @@ pub(crate) fn update<V: StateView>(
         updated_at: context.time,
         updated_by: desired.caller.principal().clone(),
         revision: context.position.index,
-        // What was refused is in the settings no more, so whoever asks for it next does so in their own words.
+        // The settings no longer contain the rejected loosening, so the next user to request it counts as its author.
         governance_request: None,
         ..ConfigNamespace::clone(current)
     };
@@ -244,13 +247,13 @@ pub(crate) fn update<V: StateView>(
     Ok(journal.finish(declared_outcome(&namespace)))
 }
 
-/// Whether words of `time` are later than the settings of `namespace`. Of `/` as the bootstrap has left it nobody has said anything yet.
+/// Returns whether a stamp made at `time` is newer than the namespace's settings. Always true for `/` while it is
+/// unchanged since bootstrap.
 pub(crate) fn is_newer_than_settings(time: Timestamp, namespace: &ConfigNamespace) -> bool {
     let is_bootstrap_state = namespace.governance_stamp.is_none() && namespace.updated_by == Principal::operator();
     is_bootstrap_state || time > namespace.updated_at
 }
 
-/// The answer that names `namespace`.
 pub(crate) fn declared_outcome(namespace: &ConfigNamespace) -> Outcome {
     Outcome::NamespaceDeclared {
         path: namespace.path.clone(),
@@ -258,7 +261,7 @@ pub(crate) fn declared_outcome(namespace: &ConfigNamespace) -> Outcome {
     }
 }
 
-/// Writes the namespace, and the claim of its object.
+/// Writes the namespace and, if an object claims it, the claim.
 pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace) {
     if let Some(claim) = &namespace.claim {
         journal.put(Change::PutClaim {
@@ -270,7 +273,7 @@ pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace)
     journal.put(Change::PutNamespace(Box::new(namespace)));
 }
 
-/// Opens the request that decides about `change` of the first namespace of `lineage`.
+/// Opens a governance request for `change` in the first namespace of `lineage`.
 pub(crate) fn open_request<V: StateView>(
     context: &Context<'_, V>,
     journal: Journal,
@@ -281,7 +284,7 @@ pub(crate) fn open_request<V: StateView>(
     open_request_with_verdict(context, journal, caller, lineage, change, None)
 }
 
-/// The same for a change that the leader has validated.
+/// Like `open_request`, for a change that the leader has validated against the schemas.
 pub(crate) fn open_request_with_verdict<V: StateView>(
     context: &Context<'_, V>,
     mut journal: Journal,
@@ -293,7 +296,8 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;
-    // Where the next one to ask finds it. The revision stays: the settings in force are what they were.
+    // Link the request from its namespace or cluster so that the next change finds it. The revision stays, since the
+    // settings in force are unchanged.
     let link = match &change {
         GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
             governance_request: Some(id.clone()),
@@ -357,8 +361,8 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
     Ok(journal.finish(outcome))
 }
 
-/// Newer settings take the place of those that still wait, if the `last` that were asked for do. Gives what was asked for then and
-/// not granted: it may be asked for again.
+/// Withdraws the `last` governance request if it is still open, because newer settings replace it. Returns its
+/// loosenings unless it was published, so that they keep their authors if they are requested again.
 pub(crate) fn withdraw_pending<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -382,7 +386,6 @@ pub(crate) fn withdraw_pending<V: StateView>(
     Ok(not_granted)
 }
 
-/// The last request for looser governance, by its id, if there is one.
 fn load_last_request<V: StateView>(
     context: &Context<'_, V>,
     last: Option<&RequestId>,
@@ -390,8 +393,9 @@ fn load_last_request<V: StateView>(
     last.map(|id| context.request(id)).transpose()
 }
 
-/// The answer while what an object asked for under `stamp` waits for others to agree: it is the `last` that was asked for. What
-/// they refused is not asked for again, and nothing is that was stamped before the last that was asked for.
+/// Returns `GovernancePending` if `stamp` opened the `last` governance request and that request is still open.
+///
+/// Fails if that request was rejected or withdrawn, so that it is not opened again, or if `stamp` is older than it.
 pub(crate) fn pending_outcome<V: StateView>(
     context: &Context<'_, V>,
     last: Option<&RequestId>,

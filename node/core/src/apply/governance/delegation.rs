@@ -1,4 +1,4 @@
-//! Whether an object may have a path: by where in Kubernetes it is, and by what it has already.
+//! Checks which paths a `ConfigNamespace` object may declare, given its Kubernetes namespace and its existing claim.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_kubernetes_name, invalid_field};
 use crate::delegation::Delegations;
@@ -7,8 +7,10 @@ use crate::namespace::Claim;
 use crate::outcome::Rejection;
 use crate::state::StateView;
 
-/// The cluster's own Kubernetes namespace may declare every path, each other one what is delegated to it; and an object declares
-/// one path, since requests name the object: of two, one would get what is meant for the other.
+/// Checks that the object in `claim` may declare `path`.
+///
+/// The cluster's own Kubernetes namespace may declare any path, and others only the paths delegated to them. An object
+/// may declare just one path: requests refer to it by name, so a second path would receive changes meant for the first.
 pub(crate) fn check_may_declare<V: StateView>(
     context: &Context<'_, V>,
     claim: &Claim,
@@ -32,7 +34,7 @@ pub(crate) fn check_may_declare<V: StateView>(
     }
 }
 
-/// Refuses delegations that break a limit, or that are for nothing.
+/// Rejects delegations that exceed a limit or list no paths.
 pub(crate) fn check_delegations(delegations: &Delegations) -> Result<(), Rejection> {
     let (given, limit) = (delegations.iter().count(), Delegations::MAX_KUBERNETES_NAMESPACES);
     if given > limit {

@@ -1,4 +1,4 @@
-//! Puts in force what was approved of a change of governance.
+//! Writes the state changes of an approved governance change, with one function for each kind of change.
 
 use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context, retained_version};
@@ -20,13 +20,13 @@ use super::delegation::check_may_declare;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
 
-/// What an approved change of governance comes to in the audit.
+/// The audit action and digests of an applied governance change.
 pub(crate) struct GovernanceAudit {
     pub(crate) action: AuditAction,
     pub(crate) change: AuditChange,
 }
 
-/// Puts approved settings in force, as updated by the one who asked for them.
+/// Applies approved namespace settings, recording the requester as their author.
 pub(crate) fn apply_settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -40,7 +40,7 @@ pub(crate) fn apply_settings<V: StateView>(
     check_workflow_in_hierarchy(context, &namespace.path, governance.workflow, ancestors)?;
     rules::check_schema_exists(context, governance)?;
     if let Some(claim) = &change.claim {
-        // The object may have been made again for another path since.
+        // The object may have been recreated for another path since the request was opened.
         check_may_declare(context, claim, &namespace.path)?;
     }
     write_namespace(
@@ -48,7 +48,7 @@ pub(crate) fn apply_settings<V: StateView>(
         ConfigNamespace {
             claim: change.claim.clone(),
             settings: change.settings.clone(),
-            // A stamp is in force only while the settings are the ones that it speaks of.
+            // A stamp is in force only as long as the settings that it covers.
             governance_stamp: change.governance_stamp,
             updated_at: context.time,
             updated_by: requested_by.clone(),
@@ -63,7 +63,7 @@ pub(crate) fn apply_settings<V: StateView>(
     })
 }
 
-/// Describes a key as approved.
+/// Applies approved key metadata.
 pub(crate) fn apply_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -84,7 +84,7 @@ pub(crate) fn apply_entry_meta<V: StateView>(
     })
 }
 
-/// Refuses to pin what the retention has dropped.
+/// Rejects a new pin on a version that retention has already dropped.
 pub(crate) fn check_pins<V: StateView>(
     context: &Context<'_, V>,
     entry: &ConfigEntry,
@@ -94,7 +94,7 @@ pub(crate) fn check_pins<V: StateView>(
     pinned.try_for_each(|number| retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
 }
 
-/// Writes what is said about a key. A version that is no longer pinned goes if the retention has passed it already.
+/// Writes a key's metadata, and deletes unpinned versions that are already past retention.
 pub(crate) fn write_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -117,7 +117,7 @@ pub(crate) fn write_entry_meta<V: StateView>(
         }
     }
     if entry.meta.is_final != meta.is_final {
-        // The namespaces below may see another value of the key now.
+        // Descendants may now resolve the key to another value.
         journal.put(Change::PutContentRevision {
             path: entry.namespace.clone(),
             revision: context.position.index,
@@ -130,7 +130,7 @@ pub(crate) fn write_entry_meta<V: StateView>(
     change
 }
 
-/// Puts the approved identity in force.
+/// Applies approved identity settings.
 pub(crate) fn apply_identity<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -152,7 +152,7 @@ pub(crate) fn apply_identity<V: StateView>(
     })
 }
 
-/// Puts in force what a `ConfmanCluster` says, as asked for by `requested_by`.
+/// Applies the root admins, identity settings and delegations of a `ConfmanCluster`.
 pub(crate) fn apply_cluster_governance<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -193,7 +193,7 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
     })
 }
 
-/// Adds the approved stamp key, if it may still be added.
+/// Adds an approved stamp key, after checking that it is still valid and its ID is not taken by another key.
 pub(crate) fn apply_stamp_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -212,7 +212,7 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     })
 }
 
-/// The settings of `/` with the admins of `wanted`.
+/// The settings of `/` with its admins replaced by those of `desired`.
 pub(crate) fn with_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
     let mut settings = root.settings.clone();
     settings

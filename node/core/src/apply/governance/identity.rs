@@ -1,4 +1,4 @@
-//! Validates a change of the identity rules, and refuses one that would lock its admins out.
+//! Validates a change of the identity settings, and rejects one that would lock the root admins out.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::outcome::Rejection;
 use crate::principal::PrincipalKind;
 use crate::state::StateView;
 
-/// The identity that takes effect if `given` is approved.
+/// Validates `given` and returns the identity settings that take effect if it is approved.
 pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Identity) -> Result<Identity, Rejection> {
     let cluster = context.cluster()?;
     let (needed, version) = (given.cluster_version(), cluster.version);
@@ -25,7 +25,8 @@ pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Id
     Ok(desired)
 }
 
-/// Whoever requests or approves `wanted` as a person must stay one, so that the same admins can revert it.
+/// Checks that a person who requests or approves `desired` still counts as one under it, so that the same admins can
+/// revert it.
 pub(crate) fn check_stays_a_person(current: &Identity, desired: &Identity, admin: &Caller) -> Result<(), Rejection> {
     let (login, groups) = (&admin.login, &admin.actor.groups);
     if desired.preset.is_none() || current.check_person(login, groups).is_err() {
@@ -38,7 +39,8 @@ pub(crate) fn check_stays_a_person(current: &Identity, desired: &Identity, admin
     })
 }
 
-/// True if `wanted` only adopts a preset that grants nothing, in a cluster whose only root admin has nobody to approve it.
+/// Returns whether `desired` needs no approval: it only adopts a preset that grants nothing, and the cluster has a
+/// single root admin, so nobody else could approve.
 pub(crate) fn is_sole_admin_adoption(before: &ClusterGovernance, desired: &Identity) -> bool {
     let current = &before.identity;
     let only_preset = Identity {

@@ -1,4 +1,5 @@
-//! Which roles of a new namespace one admin may not grant alone, because they reach what its ancestors hold.
+//! Finds the roles of a new namespace that need a second admin, because they would expose inherited secrets or override
+//! the parent's values.
 
 use crate::access::{Action, Role};
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, retained_version};
@@ -9,13 +10,13 @@ use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new_right, is_ne
 use crate::principal::Principal;
 use crate::state::StateView;
 
-/// The roles that take effect at once, and why the others wait for a second admin.
+/// The roles that take effect immediately, and why the others wait for a second admin.
 pub(crate) struct PartialGrant {
     pub(crate) granted: RoleAssignments,
     pub(crate) reason: String,
 }
 
-/// What must be withheld of the roles of the first namespace of `lineage`, which is being created.
+/// Splits the roles of the new namespace at the start of `lineage`. Returns `None` if all can be granted immediately.
 pub(crate) fn partial_grant<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -62,8 +63,10 @@ fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) ->
     Ok(false)
 }
 
-/// A Spring application reads the children of its namespace as profiles, without any change on its side. Nothing marks such a
-/// namespace, so any with keys and viewers of its own counts.
+/// Returns whether Spring clients might read `new` as a profile of its parent.
+///
+/// A Spring application reads the children of its namespace as profiles, without any change on its side. Nothing marks
+/// such a parent, so any with keys and viewers of its own counts.
 fn could_be_profile<V: StateView>(
     context: &Context<'_, V>,
     new: &ConfigNamespace,

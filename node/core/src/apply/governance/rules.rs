@@ -1,4 +1,4 @@
-//! What loosens governance and what tightens it, and the limits of its fields.
+//! Validates namespace settings, and finds the changes that loosen governance and therefore need approval.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ use crate::schema_text::load_referenced;
 use crate::state::StateView;
 use crate::webhook::WebhookTarget;
 
-/// A change of governance as the audit tells it, by digest of all its fields.
+/// The audit record of a settings change: the governance digests before and after.
 pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
     AuditChange {
         previous_version: None,
@@ -33,7 +33,7 @@ pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &
     }
 }
 
-/// The end of a namespace with these settings, as the audit tells it.
+/// The audit record of deleting a namespace with these settings.
 pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange {
     AuditChange {
         new_digest: None,
@@ -41,7 +41,7 @@ pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange
     }
 }
 
-/// Refuses settings that break a limit.
+/// Validates the sizes, counts and ranges in `settings`.
 pub(crate) fn check_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
@@ -103,7 +103,7 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
     }
 }
 
-/// Refuses to keep fewer versions than the limit.
+/// Rejects a retention that keeps fewer than the minimum number of versions.
 pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
     let min = HistoryRetention::MIN_VERSIONS;
     if retention.is_some_and(|retention| retention.versions < min) {
@@ -118,7 +118,7 @@ fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
     cluster.is_some_and(|cluster| cluster.version >= GOVERNED_SAFEGUARDS)
 }
 
-/// The safeguards in `settings`. Before they were governed, their label meant nothing.
+/// The safeguards in `settings`. Empty before cluster version 3, when their label had no meaning.
 pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
     if governs_safeguards(context) {
         settings.safeguards()
@@ -146,7 +146,7 @@ fn check_labels(labels: &BTreeMap<String, String>, governs_safeguards: bool) -> 
     })
 }
 
-/// Refuses to bind a schema that `actor` may not read, as if it were not there.
+/// Checks a newly bound schema and its references. One that `actor` may not read is reported as not found.
 pub(crate) fn check_new_schema<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
@@ -173,7 +173,7 @@ pub(crate) fn check_new_schema<V: StateView>(
     check_schema_exists(context, governance)
 }
 
-/// Refuses a schema that is too large for the version of the cluster.
+/// Rejects a schema that exceeds the size limit of the current cluster version.
 pub(crate) fn check_schema_length<V: StateView>(
     context: &Context<'_, V>,
     field: &str,
@@ -183,7 +183,7 @@ pub(crate) fn check_schema_length<V: StateView>(
     check_length(field, Some(text), max_schema_bytes(version))
 }
 
-/// Refuses a schema that refers to a stored one that is missing or that `actor` may not read.
+/// Rejects a schema that refers to a stored schema that is missing or that `actor` may not read.
 pub(crate) fn check_references<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
@@ -217,7 +217,7 @@ fn schema_not_found(reference: &SchemaReference) -> Rejection {
     }
 }
 
-/// Refuses a binding to a revision that is not there.
+/// Rejects a binding to a stored schema revision that does not exist.
 pub(crate) fn check_schema_exists<V: StateView>(
     context: &Context<'_, V>,
     governance: &Governance,
@@ -231,7 +231,7 @@ pub(crate) fn check_schema_exists<V: StateView>(
     }
 }
 
-/// Refuses a number of approvers that is out of range.
+/// Validates a workflow's channels, key limit, undo windows and number of approvers.
 pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Rejection> {
     let limit = Workflow::MAX_APPROVERS;
     if workflow
@@ -261,7 +261,8 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
     Err(invalid_field(&format!("{field}.minApprovers"), detail))
 }
 
-/// A namespace may tighten the floor of its ancestors (nearest first), never loosen it; and it leaves each one below a channel.
+/// Checks that `workflow` is at least as strict as its `ancestors` (nearest first), and leaves every descendant an open
+/// channel.
 pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     context: &Context<'_, V>,
     path: &NamespacePath,
@@ -275,7 +276,7 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     for below in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
         let lineage = context.lineage(&below.path)?;
         let own = below.own_workflow().and_then(|workflow| workflow.channels);
-        // Where nobody has said anything yet, the one that it is managed from is open, and what is said now would change it.
+        // Without configured channels, only the managing channel is open, and the new setting would change that.
         let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
         let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
         if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
@@ -286,6 +287,7 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     Ok(())
 }
 
+/// Rejects a workflow that is looser than the floor, the minimum that each ancestor's workflow sets.
 fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
     let Some(own) = workflow else {
         return Ok(());
@@ -350,7 +352,7 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
     }
 }
 
-/// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
+/// Lists the ways in which replacing the settings of `old` with `new` loosens governance.
 pub(crate) fn find_loosenings<V: StateView>(
     context: &Context<'_, V>,
     old: &ConfigNamespace,
@@ -370,7 +372,8 @@ pub(crate) fn find_loosenings<V: StateView>(
     let new_channels = match (old_workflow.channels, new_workflow.channels) {
         (Some(_) | None, Some(new_channels)) => new_channels,
         (None, None) => old_channels,
-        // Where nothing is said, whoever manages a namespace decides: an object that adopts this one, or one below.
+        // Unset channels follow whoever manages the namespace, and an object may adopt this one or a descendant. Assume
+        // both.
         (Some(_), None) => Channels::BOTH,
     };
     let workflow = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
@@ -403,8 +406,8 @@ fn lifted_freeze(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp
     })
 }
 
-/// What `lines` say, in the words of the one who writes the field. Who takes it away says nothing of what is inherited then, which
-/// may change while others decide.
+/// Returns `lines` if `field` is set, or a single line about its removal otherwise. The inherited values are left out,
+/// since they may change during the review.
 fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
     let lines: Vec<String> = lines.collect();
     if is_set || lines.is_empty() {
@@ -413,13 +416,14 @@ fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = 
     vec![format!("{field} is taken away")]
 }
 
-/// How the workflow of a new namespace would be looser than what it would inherit; the floors are checked elsewhere.
+/// Describes the first way in which a new namespace's workflow is looser than the inherited one. `check_floor` checks
+/// the floors.
 pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage, cluster: &ClusterRecord) -> Option<String> {
     let inherited = effective_workflow(iter_lineage(ancestors));
     let effective = new.workflow.map_or(inherited, |own| own.stricter(inherited));
     let opens = match (inherited.channels, effective.channels) {
         (Some(old_channels), Some(new_channels)) => opened_channels(old_channels, new_channels).next(),
-        // Nothing was open before; both is more than the one where it will be managed from.
+        // By default only the managing channel is open, so opening both is a loosening.
         (None, Some(new_channels)) => (new_channels.kubernetes && new_channels.http)
             .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
         (Some(_) | None, None) => None,
@@ -476,7 +480,7 @@ fn opened_channels(before: Channels, after: Channels) -> impl Iterator<Item = St
         .map(|channel| format!("workflow.channels opens {channel}"))
 }
 
-/// Whether another schema asks for less cannot be told from its text, so every change of one that holds may.
+/// Any change to a bound schema counts as a loosening, since the text does not show whether the new one is laxer.
 fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
     match (before, after) {
         (Some(before), Some(after)) if before != after => Some(Loosening::with_content("schema is another one", after)),
@@ -485,7 +489,7 @@ fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding
     }
 }
 
-/// What holds for a namespace gets shorter; none is for ever.
+/// Describes the change if it shortens the effective retention. `None` as a retention means forever.
 pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
     let after = after?;
     let is_shorter = before.is_none_or(|before| after.versions < before.versions || after.days < before.days);
@@ -493,7 +497,7 @@ pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Optio
     is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days"))
 }
 
-/// Each subject that gains a role, the strongest roles first; none when roles only shrink.
+/// Describes each subject that gains a role, strongest role first. Empty if roles only shrink.
 fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
     let before = strongest_role_by_subject(before);
     let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|was| was < role);
@@ -507,19 +511,19 @@ fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<Str
 
 fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
     let mut strongest = BTreeMap::new();
-    // Roles come weakest first, so that the strongest one stays.
+    // Roles iterate weakest first, so the strongest one overwrites the others.
     for (role, subjects) in roles {
         strongest.extend(subjects.iter().map(|subject| (subject, *role)));
     }
     strongest
 }
 
-/// A loosening that this person may not decide alone.
+/// The rejection for a loosening that the caller may not make alone.
 pub(crate) fn loosening_needs_approval(detail: String) -> Rejection {
     Rejection::LooseningNeedsApproval { detail }
 }
 
-/// Refuses admins of `/` among whom there is nobody who could ever agree to another one. Who is in a group is not known here.
+/// Checks the number of root admins, and that at least one of them could approve a change.
 pub(crate) fn check_root_admins<'a>(
     field: &str,
     admins: impl IntoIterator<Item = &'a Principal>,
@@ -543,7 +547,7 @@ pub(crate) fn check_root_admins<'a>(
     Ok(())
 }
 
-/// True if somebody among `admins` can agree to something by `identity`.
+/// Returns whether any of `admins` may be a person. Groups count, since their members are not known here.
 pub(crate) fn has_person<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
     let mut admins = admins.into_iter();
     admins.any(|admin| admin.kind == PrincipalKind::Group || identity.may_be_human(admin))

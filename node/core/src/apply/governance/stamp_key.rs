@@ -1,4 +1,4 @@
-//! What holds for every stamp key, whoever vouches for it.
+//! Validation and storage of stamp keys, shared by the commands that add or retire one.
 
 use ed25519_dalek::VerifyingKey;
 
@@ -11,7 +11,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
 
-/// Refuses a key without a usable name, that is no Ed25519 key, that has ended, or that would live too long.
+/// Rejects a key that has an invalid ID, is not a valid Ed25519 key, has expired, or expires too far in the future.
 pub(crate) fn validate(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
     let has_valid_id = (1..=64).contains(&key.key_id.len())
         && key
@@ -41,7 +41,7 @@ pub(crate) fn validate(key: &StampKey, now: Timestamp) -> Result<(), Rejection> 
     Ok(())
 }
 
-/// True if this very key is there. Refuses one that could not be added, and another of the same name.
+/// Validates `key` and returns whether this exact key is already stored. Fails if another key has its ID.
 pub(crate) fn is_registered<V: StateView>(context: &Context<'_, V>, key: &StampKey) -> ApplyResult<bool, V> {
     validate(key, context.time)?;
     match context.view.stamp_key(&key.key_id).map_err(ApplyError::Storage)? {
@@ -54,7 +54,7 @@ pub(crate) fn is_registered<V: StateView>(context: &Context<'_, V>, key: &StampK
     }
 }
 
-/// Writes a key that no admin has asked for; `because` says who vouches for it, or retires it.
+/// Stores a key and audits it as the operator's action. `reason` says what signed or retired the key.
 pub(crate) fn write_key(journal: &mut Journal, key: &StampKey, reason: &str) {
     journal.put(Change::PutStampKey(key.clone()));
     let (operator, root) = (Principal::operator(), NamespacePath::root());

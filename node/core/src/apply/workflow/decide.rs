@@ -1,4 +1,4 @@
-//! Whether enough people have agreed, by the policy and the roles of now, and whether what they agreed to still fits.
+//! Counts a request's approvals under the current policy and roles, and detects when the request's base has changed.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
@@ -17,15 +17,14 @@ use crate::state::{Change, StateView};
 
 use super::review::Review;
 
-/// What the approvals of a request come to.
+/// The result of counting a request's approvals.
 pub(crate) struct Tally {
-    /// Those that count.
     pub(crate) approvals: Approvals,
-    /// True if enough is not the end of it.
+    /// True if the request still needs a manual publish once it has enough approvals.
     pub(crate) waits_for_publisher: bool,
 }
 
-/// Counts the approvals of `request`. The policy at submission and the one now must both be met: the stricter is kept.
+/// Counts the approvals of `request`, under the stricter of the policy at submission and the current one.
 pub(crate) fn tally_approvals<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
@@ -49,7 +48,7 @@ pub(crate) fn tally_approvals<V: StateView>(
     })
 }
 
-/// Those whose approval of `request` counts now; refuses it if they are too few.
+/// Returns the approvers who currently count, or rejects the request if they are too few.
 pub(crate) fn require_approvals<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
@@ -67,7 +66,7 @@ pub(crate) fn require_approvals<V: StateView>(
     Ok(approvals.approvers)
 }
 
-/// Why the request does not fit any more; none while its base and the values that it reveals are what they were.
+/// Returns why the request is stale, or `None` if its base and the inherited values that it reveals are unchanged.
 pub(crate) fn stale_reason<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -87,7 +86,7 @@ fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<Stri
     is_outdated.then(|| "the values that it would reveal have changed since submission".to_owned())
 }
 
-/// Why the namespace is not at the content revision that `spec` expects; none if it is, or if none is expected.
+/// Returns `RevisionMismatch` if `spec` expects a content revision that the namespace is not at.
 pub(crate) fn revision_mismatch<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
@@ -143,7 +142,7 @@ fn stale_base_reason<V: StateView>(
     }
 }
 
-/// The base moved: approving what nobody compared with it would lose an update.
+/// Closes a request whose base has changed. Publishing it would overwrite an update that no reviewer has seen.
 pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> StateUpdate {
     let groups = review.groups();
     let Review {

@@ -1,4 +1,4 @@
-//! Carries out what was approved: a version of each key, or new governance of the namespace.
+//! Publishes an approved request: a new version of each key, or a governance change.
 
 use crate::access::Action;
 use crate::apply::caller::Caller;
@@ -24,12 +24,12 @@ use super::opening::applied_spec;
 use super::publish::{NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
 
-/// In whose name a request is carried out.
+/// The principal in whose name a request is published.
 #[derive(Clone, Copy)]
 pub(crate) enum Publisher<'a> {
-    /// That of the last approver; how they approved is said by the event of their approval.
+    /// Automatic publishing. The audit event of the approval already has the approver's details.
     LastApprover(&'a Principal),
-    /// That of someone who publishes by hand and may say why.
+    /// A manual publish, with an optional comment.
     Manual(&'a Caller, Option<&'a str>),
 }
 
@@ -49,7 +49,7 @@ impl<'a> Publisher<'a> {
         new_step(context, StepKind::Published, self.principal(), comment)
     }
 
-    /// `action` on what `request` is about, as the audit tells it.
+    /// Starts the audit event for publishing `request`.
     fn audit_event(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> AuditEventBuilder {
         let event = AuditEventBuilder::new(action, self.principal(), &request.namespace).for_request(request);
         match self {
@@ -62,7 +62,7 @@ impl<'a> Publisher<'a> {
     }
 }
 
-/// A request that is approved and whose base has not moved.
+/// An approved request whose base is unchanged, with everything needed to publish it.
 pub(crate) struct Publication<'a> {
     pub(crate) request: &'a mut PublishRequest,
     pub(crate) lineage: &'a Lineage,
@@ -72,7 +72,7 @@ pub(crate) struct Publication<'a> {
     pub(crate) effect: Option<&'a Effect>,
 }
 
-/// Carries the request out.
+/// Publishes the request's keys, or applies its governance change.
 pub(crate) fn publish_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -139,7 +139,7 @@ fn publish_keys<V: StateView>(
         request.set_published(index, version, is_sensitive);
     }
     if let Some(effect) = effect {
-        // What an undo may reveal again is what applications read until now.
+        // Record the inherited values that applications read until now. An undo may reveal only those.
         request
             .inheritance
             .get_or_insert_default()
@@ -198,7 +198,7 @@ fn apply_governance_change<V: StateView>(
     journal.record(event.change(change));
     journal.index_for_descendants(effect);
     if effect.is_some_and(|effect| effect.own().changes().next().is_some()) {
-        // As after a write: a restore or an undo that was made for the earlier values must notice.
+        // Bump the content revision as a write does, so that a restore or undo based on the earlier values notices.
         journal.put(Change::PutContentRevision {
             path: namespace.path.clone(),
             revision: context.position.index,

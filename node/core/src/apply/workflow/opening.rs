@@ -1,4 +1,4 @@
-//! Opens a publish request for one or more keys, wherever it was asked for: what it would publish is fixed from here on.
+//! Opens a publish request for one or more keys, from either channel. The values that it would publish are fixed here.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +36,7 @@ use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
 
-/// A request about to be opened. The caller may submit here; that is checked.
+/// The inputs for opening a request. The caller must already be authorized to submit.
 pub(crate) struct Submission<'a> {
     pub(crate) id: RequestId,
     pub(crate) object: Option<RequestObject>,
@@ -52,13 +52,13 @@ pub(crate) struct Submission<'a> {
 struct ProposedChange {
     change: KeyChange,
     live: Option<VersionHead>,
-    /// `value` is that of the draft or the earlier version; `is_sensitive` that of the earlier version, which stays hidden
-    /// whatever the schema says now.
+    /// `value` comes from the draft or the earlier version. `is_sensitive` comes from the earlier version, which stays
+    /// hidden whatever the schema says now.
     state: KeyState,
 }
 
 impl ProposedChange {
-    /// What would go live; none for a deletion.
+    /// The value to publish; `None` for a deletion.
     fn value(&self) -> Option<&ConfigValue> {
         self.change.value.as_ref().or(self.state.value.as_ref())
     }
@@ -68,18 +68,18 @@ impl ProposedChange {
     }
 }
 
-/// How a request begins. Manifests in Git come again and again: what an object asks for and is done already is not asked for
-/// twice, whatever version it expects.
+/// The state in which a request is opened. Manifests from Git are applied repeatedly, so an object whose change is
+/// already done is not reviewed again, whatever version it expects.
 enum InitialState {
-    /// People decide.
+    /// The request needs review.
     Pending,
-    /// Every value is live, or its key is gone.
+    /// Every value is already live, and every key to delete is already gone.
     AlreadyPublished,
-    /// This spec of this object was published before, by this request; putting it back would undo what came after.
+    /// The given request already published this object's spec. Publishing it again would revert later changes.
     AlreadyApplied(Box<PublishRequest>),
 }
 
-/// Opens the request.
+/// Resolves and validates the changes, then stores the request and its audit event.
 pub(crate) fn open_request<V: StateView>(
     context: &Context<'_, V>,
     submission: Submission<'_>,
@@ -99,7 +99,7 @@ pub(crate) fn open_request<V: StateView>(
         keys.push(key);
     }
     let initial_state = determine_initial_state(context, &submission, &keys)?;
-    // Otherwise nothing goes live, so the verdict need not be up to date; what it hides stays hidden.
+    // Only a pending request can publish anything. The others need no current verdict, though it still marks secrets.
     let effect = match initial_state {
         InitialState::Pending => validate_changes(context, &submission, &keys)?,
         InitialState::AlreadyPublished | InitialState::AlreadyApplied(_) => None,
@@ -112,7 +112,7 @@ pub(crate) fn open_request<V: StateView>(
     store_request(context, submitter, request)
 }
 
-/// The requester and those on whose behalf they ask.
+/// The requester and the users in `onBehalfOf`, none of whom may approve.
 fn initial_contributors<V: StateView>(
     context: &Context<'_, V>,
     submission: &Submission<'_>,
@@ -120,7 +120,7 @@ fn initial_contributors<V: StateView>(
     let identity = &context.cluster()?.identity;
     let mut contributors = on_behalf_of(submission)?;
     contributors.insert(submission.caller.login.clone());
-    // Under the names of now, too: who is behind a login may be known otherwise later.
+    // Also record the people that these logins resolve to now, since aliases may change later.
     let persons: Vec<_> = contributors.iter().map(|login| identity.canonical(login)).collect();
     contributors.extend(persons);
     Ok(contributors)
@@ -146,7 +146,7 @@ fn resolve_change<V: StateView>(
         Operation::Put => {
             let draft = context.view.draft(namespace, key).map_err(ApplyError::Storage)?;
             let digest = change.draft.or_else(|| change.value.as_ref().map(ConfigValue::digest));
-            // Whoever wrote the draft wrote the value, however it is handed in.
+            // A draft's authors are contributors even if the same value is submitted inline.
             let draft = draft.filter(|draft| Some(draft.value.digest()) == digest);
             contributors.extend(draft.iter().flat_map(|draft| draft.contributors.iter().cloned()));
             if change.value.is_none() {
@@ -168,7 +168,7 @@ fn resolve_change<V: StateView>(
     Ok(ProposedChange { change, live, state })
 }
 
-/// The people whose change it is: Kubernetes knows them by user names, everybody else as subjects.
+/// Parses `onBehalfOf`, which has Kubernetes user names in an object and role subjects over HTTP.
 fn on_behalf_of(submission: &Submission<'_>) -> Result<BTreeSet<Principal>, Rejection> {
     let names = submission.spec.on_behalf_of.iter();
     if submission.object.is_some() {
@@ -214,7 +214,7 @@ fn determine_initial_state<V: StateView>(
     Ok(InitialState::Pending)
 }
 
-/// The request that published this very spec of this very object before.
+/// The earlier request that published the same spec from an object with the same name, if any.
 fn find_earlier_application<V: StateView>(
     context: &Context<'_, V>,
     submission: &Submission<'_>,
@@ -228,12 +228,12 @@ fn find_earlier_application<V: StateView>(
         .applied_spec(&object.kubernetes_namespace, &object.name, digest)
         .map_err(ApplyError::Storage)?;
     let earlier = applied.map(|id| context.request(&id)).transpose()?;
-    // The object's `ConfigNamespace` may have been made again for another path.
+    // The object's `ConfigNamespace` may have been recreated for another path.
     Ok(earlier.filter(|earlier| earlier.namespace == *submission.namespace))
 }
 
-/// A deleted key is at version 0. From cluster version 3 on it is also at the version of its deletion, which unlike 0 does not
-/// come back after another write and deletion.
+/// Checks the key's `expectedVersion`. A deleted key is at version 0. From cluster version 3 on it also matches the
+/// version of its deletion, which unlike 0 does not recur after another write and deletion.
 fn check_expected_version(key: &ProposedChange, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
     let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS && expected == key.state.base_version;
@@ -333,7 +333,8 @@ fn build_request<V: StateView>(
     Ok(request)
 }
 
-/// The first state, and the step that ends the request at once. Notes the versions that were found in `states`.
+/// Returns the request's first state, and the step that closes it immediately, if any. Records the versions that
+/// already exist in `states`.
 fn resolve_initial_state(
     initial_state: &InitialState,
     states: &mut [KeyState],
@@ -362,7 +363,7 @@ fn resolve_initial_state(
     }
 }
 
-/// The row by which a later object of the same name and spec is recognised.
+/// The row that marks the object's spec as published, so that a later object with the same name and spec is recognised.
 pub(crate) fn applied_spec(request: &PublishRequest) -> Option<Change> {
     let object = request.object.as_ref()?;
     Some(Change::PutAppliedSpec {
@@ -396,7 +397,8 @@ fn store_request<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// The retained version to go back to. Refused where nothing would change: it is live, or the key is deleted and so is it.
+/// Loads the version to roll back to. Rejects a no-op: the version is live, or it is a deletion and the key is already
+/// deleted.
 pub(crate) fn rollback_target<V: StateView>(
     context: &Context<'_, V>,
     (namespace, key): (&NamespacePath, &ConfigKey),

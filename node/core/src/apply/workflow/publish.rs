@@ -1,4 +1,4 @@
-//! Makes a value live, or deletes it: the next version of its key, and the key's new head. Old versions may go.
+//! Writes the next version of a key, a value or a tombstone, and prunes versions that are past retention.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::Journal;
@@ -12,17 +12,17 @@ use crate::principal::Principal;
 use crate::state::{Change, StateView};
 use crate::value::ConfigValue;
 
-/// Most versions that one publish drops, so that a new retention does not stop the log.
+/// Maximum versions that one publish prunes, so that a newly shortened retention cannot stall the log.
 const MAX_PRUNED_VERSIONS: u64 = 16;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
-/// What goes live.
+/// The version of a key that is about to be published.
 pub(crate) struct NewVersion<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) key: &'a ConfigKey,
-    /// Number of the version that is live before, 0 for none.
+    /// Number of the currently live version, 0 for none.
     pub(crate) live: u64,
-    /// None for a tombstone.
+    /// `None` for a tombstone.
     pub(crate) value: Option<ConfigValue>,
     pub(crate) published_by: &'a Principal,
     pub(crate) request_id: Option<&'a RequestId>,
@@ -30,7 +30,7 @@ pub(crate) struct NewVersion<'a> {
     pub(crate) is_sensitive: bool,
 }
 
-/// Writes the version and makes it live. Numbers go up by one and are never given twice.
+/// Writes the version and makes it live. Version numbers increase by one and are never reused.
 pub(crate) fn publish_version<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -83,7 +83,8 @@ pub(crate) fn publish_version<V: StateView>(
     Ok(head)
 }
 
-/// Drops versions over both limits, oldest first. The new version is live, so the one before it is the last that stays.
+/// Prunes unpinned versions that exceed both the count and the age limit, oldest first. The new version and the one
+/// before it always stay.
 fn prune_versions<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -115,7 +116,7 @@ fn prune_versions<V: StateView>(
     Ok(())
 }
 
-/// A draft that has become the version is no draft any more.
+/// Deletes the key's draft if its value is the one that was just published.
 fn delete_published_draft<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -133,7 +134,7 @@ fn delete_published_draft<V: StateView>(
     Ok(())
 }
 
-/// Refuses a key that a namespace above, from which this one inherits, keeps for itself.
+/// Rejects a key that is live and marked `final` in an ancestor from which this namespace inherits.
 pub(crate) fn check_not_final<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,

@@ -1,4 +1,4 @@
-//! What approving, rejecting and publishing share: the facts about a review, and the list of checks on them.
+//! Loads a review together with its request, and checks that the reviewer may approve, reject, publish or undo it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::state::StateView;
 
 use super::terms::check_not_held;
 
-/// One review of one request, verified to be about it.
+/// A review, with the request that it was verified to refer to.
 pub(crate) struct Review<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) reviewer: Caller,
@@ -34,13 +34,13 @@ pub(crate) struct Review<'a> {
     pub(crate) comment: Option<&'a str>,
     /// The request's namespace and its ancestors, nearest first.
     pub(crate) lineage: Vec<Arc<ConfigNamespace>>,
-    /// What tells people from each other.
+    /// The cluster's identity settings, which resolve logins to people.
     identity: &'a Identity,
 }
 
 type Check = fn(&Review<'_>) -> Result<(), Rejection>;
 
-/// What must hold before an approval counts; the first refusal wins.
+/// The checks that an approval must pass, in order. The first failure is returned.
 const APPROVAL_CHECKS: &[Check] = &[
     check_request_is_open,
     check_reviewer_is_human,
@@ -52,8 +52,8 @@ const APPROVAL_CHECKS: &[Check] = &[
     check_reviewer_under_new_identity,
 ];
 
-/// The same of a rejection. It publishes nothing, so neither a hand in the change, which others may have said of the reviewer, nor
-/// anything that was closed or forgotten since takes the say away.
+/// The checks that a rejection must pass. It publishes nothing, so it is allowed even for a contributor (whom others
+/// may have named as one), through a closed channel, or with an unmapped identity.
 const REJECTION_CHECKS: &[Check] = &[
     check_request_is_open,
     check_reviewer_is_human,
@@ -63,7 +63,7 @@ const REJECTION_CHECKS: &[Check] = &[
 ];
 
 impl<'a> Review<'a> {
-    /// Reads the request and verifies that the review is about it and says `decision`.
+    /// Loads the request, and verifies that the review refers to it and carries `decision`.
     pub(crate) fn load<V: StateView>(
         context: &'a Context<'_, V>,
         command: &'a ReviewRequest,
@@ -94,22 +94,20 @@ impl<'a> Review<'a> {
         })
     }
 
-    /// Runs the checks on someone who approves.
     pub(crate) fn check_approver(&self) -> Result<(), Rejection> {
         APPROVAL_CHECKS.iter().try_for_each(|check| check(self))
     }
 
-    /// Runs the checks on someone who rejects.
     pub(crate) fn check_rejecter(&self) -> Result<(), Rejection> {
         REJECTION_CHECKS.iter().try_for_each(|check| check(self))
     }
 
-    /// Refuses a review of other content, whatever else it is.
+    /// Rejects a review whose digest is not the request's.
     pub(crate) fn check_digest(&self) -> Result<(), Rejection> {
         check_reviewed_digest(self)
     }
 
-    /// Runs the checks on someone who publishes what others have approved; machines may.
+    /// Checks the request's state, the digest and the channel for a manual publish. Machines may publish.
     pub(crate) fn check_publisher(&self) -> Result<(), Rejection> {
         match self.request.state {
             RequestState::Approved => {}
@@ -123,7 +121,7 @@ impl<'a> Review<'a> {
         check_review_channel(self)
     }
 
-    /// Refuses to publish values during a freeze or before their time.
+    /// Rejects publishing values during a freeze or before `publishAt`.
     pub(crate) fn check_not_held(&self, now: Timestamp) -> Result<(), Rejection> {
         match self.request.subject {
             Subject::Key(_) => check_not_held(self.request.terms.publish_at, &self.lineage, now),
@@ -131,8 +129,8 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Runs the checks on someone who undoes: a publisher, or the requester while they may still submit. Machines may. Returns
-    /// the groups that give them the right.
+    /// Authorizes an undo by a publisher, or by the requester if they may still submit. Machines may undo. Returns the
+    /// groups that grant the right.
     pub(crate) fn check_undoer(&self) -> Result<BTreeSet<Principal>, Rejection> {
         let actor = &self.reviewer.actor;
         let is_requester = self.identity.canonical(&self.request.requested_by) == actor.principal;
@@ -143,17 +141,17 @@ impl<'a> Review<'a> {
         Ok(granting_groups(actor, action, &self.lineage))
     }
 
-    /// What a reviewer of this request must be allowed to do.
+    /// The action that a reviewer of this request must be authorized for.
     pub(crate) fn action(&self) -> Action {
         review_action(&self.request)
     }
 
-    /// The groups that gave the right to review.
+    /// The reviewer's groups that grant the right to review.
     pub(crate) fn groups(&self) -> BTreeSet<Principal> {
         granting_groups(&self.reviewer.actor, self.action(), &self.lineage)
     }
 
-    /// The step of this review, with the groups that gave the right to it or make the reviewer a person.
+    /// Builds this review's history step, with the groups that grant the right to review or make the reviewer a person.
     pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
@@ -166,7 +164,7 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// True if this person has approved and saying it again changes nothing.
+    /// Returns whether this person has already approved, so that approving again is a no-op.
     pub(crate) fn is_duplicate_approval(&self) -> bool {
         if self.request.state.is_final() {
             return self.is_recorded(StepKind::Approved);
@@ -174,7 +172,7 @@ impl<'a> Review<'a> {
         has_approved(&self.request, &self.lineage, self.identity, self.reviewer.principal())
     }
 
-    /// True if this person's step of `kind` is recorded.
+    /// Returns whether the request's history has a step of `kind` by this person.
     pub(crate) fn is_recorded(&self, kind: StepKind) -> bool {
         let reviewer = self.reviewer.principal();
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);
@@ -182,7 +180,7 @@ impl<'a> Review<'a> {
     }
 }
 
-/// Verifies that `signed` holds, is about `request`, and says `decision`.
+/// Verifies the review stamp's signature, and that it refers to `request` and carries `decision`.
 pub(crate) fn verify_review<V: StateView>(
     context: &Context<'_, V>,
     signed: &Signed<ReviewStatement>,
@@ -208,7 +206,7 @@ pub(crate) fn verify_review<V: StateView>(
     Ok(())
 }
 
-/// Open means that people may still say something: also what waits for its publisher.
+/// An approved request is still open to reviews until it is published.
 fn check_request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
     match review.request.state {
         RequestState::PendingReview | RequestState::Approved => Ok(()),
@@ -228,7 +226,8 @@ fn check_reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
     })
 }
 
-/// New identity rules must leave the reviewer a person, and a different one from everybody else involved.
+/// Checks that under the proposed identity settings the reviewer is still a person, distinct from everyone else
+/// involved.
 fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejection> {
     let desired = match &review.request.subject {
         Subject::Governance(change) => change.identity(),
@@ -251,7 +250,7 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
         .map_err(|principal| Rejection::UnmappedIdentity { principal })
 }
 
-/// Four eyes: no role and no flag lifts this.
+/// The four-eyes rule. No role or setting overrides it.
 fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejection> {
     match contributed_as(&review.request, review.identity, &review.reviewer.login) {
         Some(principal) => Err(Rejection::SelfApproval { principal }),
@@ -259,7 +258,7 @@ fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejectio
     }
 }
 
-/// Who asked takes it back instead.
+/// The requester must withdraw the request instead of rejecting it.
 fn check_reviewer_is_not_requester(review: &Review<'_>) -> Result<(), Rejection> {
     let principal = review.identity.canonical(&review.request.requested_by);
     if principal == *review.reviewer.principal() {
@@ -288,7 +287,8 @@ fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
     })
 }
 
-/// Changes of governance are decided over HTTP also where an object manages the namespace, unless that is closed.
+/// Governance requests may be reviewed over HTTP even if an object manages the namespace, unless HTTP is closed
+/// explicitly.
 fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
     let is_governance = match review.request.subject {
         Subject::Governance(_) => true,

@@ -1,4 +1,4 @@
-//! Validates the undo window and the schedule of a request, and refuses to publish during a hold.
+//! Validates a request's undo window and schedule, and rejects publishing during a hold.
 
 use crate::apply::context::{Lineage, invalid_field};
 use crate::hold::Hold;
@@ -7,7 +7,7 @@ use crate::namespace::{SOAK_LABEL, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::Terms;
 
-/// `asked` with the namespace's default undo window filled in.
+/// Returns `requested` with the namespace's default undo window filled in.
 pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
     let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow
@@ -22,7 +22,7 @@ pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
     }
 }
 
-/// Refuses terms that cannot be kept in the first namespace of `lineage`.
+/// Rejects terms that the workflow or rollout of the first namespace of `lineage` cannot honour.
 pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
     let workflow = effective_workflow(iter_lineage(lineage));
     let longest = workflow.longest_undo_window();
@@ -60,7 +60,7 @@ fn check_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), Rejectio
     }
 }
 
-/// Refuses to publish during a freeze, or before `publish_at`.
+/// Rejects publishing during a freeze or before `publish_at`.
 pub(crate) fn check_not_held(
     publish_at: Option<Timestamp>,
     lineage: &Lineage,

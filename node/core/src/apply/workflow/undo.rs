@@ -1,4 +1,4 @@
-//! Restores what a published request replaced. Its reviewers approved this with its undo window.
+//! Restores the values that a published request replaced. Its reviewers approved this in advance with its undo window.
 
 use std::collections::BTreeSet;
 
@@ -23,11 +23,11 @@ use super::publish::{NewVersion, check_not_final, publish_version};
 
 const INSTEAD: &str = "submit a revert for review instead";
 
-/// An undo by somebody who is entitled to it.
+/// An undo whose caller is already authorized.
 pub(crate) struct Undo<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) lineage: &'a Lineage,
-    /// The caller and the groups that give them the right; none for the operator.
+    /// The caller and the groups that authorize them; `None` for the operator.
     pub(crate) by: Option<(&'a Caller, BTreeSet<Principal>)>,
     pub(crate) comment: Option<&'a str>,
     pub(crate) verdict: Option<&'a Verdict>,
@@ -37,7 +37,7 @@ pub(crate) fn undo_unavailable(detail: impl Into<String>) -> Rejection {
     Rejection::UndoUnavailable { detail: detail.into() }
 }
 
-/// Refuses a request that has no undo window, has used or outlived it, or has a key that was published again.
+/// Rejects the undo if the request has no undo window, the window is used up or over, or a key has changed since.
 pub(crate) fn check_undo_available<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -77,7 +77,8 @@ pub(crate) fn check_undo_available<V: StateView>(
     Ok(())
 }
 
-/// The effect of undoing `request`. Refuses one that its reviewers did not approve: other namespaces have changed since.
+/// Returns the effect of undoing `request`. Rejects an effect that its reviewers did not approve, because other
+/// namespaces have changed since.
 pub(crate) fn check_undo_effect<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -118,7 +119,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
     Ok(Some(effect))
 }
 
-/// Restores every key in this one log entry, or none. A freeze does not stop it, and neither do warnings.
+/// Restores all keys atomically in this log entry. Neither a freeze nor warnings block an undo.
 pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> ApplyResult<StateUpdate, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
     let by = undo
@@ -167,8 +168,8 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Ap
     Ok(journal.finish(Outcome::Request(request)))
 }
 
-/// True if no value or schema of a changed view has changed since `request` was published. The undo then returns to the very
-/// state that reviewers compared the request with, even if that lacked a required key.
+/// Returns whether no value or schema of an affected view has changed since `request` was published. The undo then
+/// returns to exactly the state that reviewers compared the request with, even if that state lacked a required key.
 fn is_exact_restore<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -191,7 +192,7 @@ fn is_exact_restore<V: StateView>(
     Ok(last_schema < Some(published))
 }
 
-/// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.
+/// Republishes the base version of one key. Retention always keeps it, since it is the second newest.
 fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,

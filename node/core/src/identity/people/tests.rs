@@ -1,4 +1,4 @@
-//! The rules against the user names of real platforms.
+//! Tests the person rules against the user names of real platforms.
 
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ fn identity(settings: Value) -> Identity {
     identity
 }
 
-/// The person's subject, or the name of the reason.
+/// Returns the person's name, or the name of the `NotAPerson` variant.
 fn classify(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
     let groups = groups.iter().map(|group| Principal::group(group)).collect();
     match identity.check_person(login, &groups) {
@@ -26,7 +26,7 @@ fn classify(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table")]
+#[expect(clippy::too_many_lines, reason = "one table of test cases")]
 fn real_user_names_are_classified_per_platform() {
     const PERSON: &str = "";
     let session = |name: &str| format!("{SSO}/{name}");

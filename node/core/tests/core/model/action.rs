@@ -1,4 +1,4 @@
-//! What people do in the model.
+//! The actions of the model, and the commands that they map to.
 
 use confman_core::digest::Digest;
 use confman_core::principal::Actor;
@@ -12,7 +12,6 @@ use confman_testing::builders::{key, path, request_id, spec, subject, value};
 use super::oracle::Oracle;
 use super::{LOGINS, id};
 
-/// One command, as people give it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Action {
     Draft {
@@ -44,7 +43,7 @@ pub(super) enum Action {
 }
 
 impl Action {
-    /// True of what can lead to a version.
+    /// Returns whether the action can create a version.
     pub(super) fn may_publish(self) -> bool {
         match self {
             Self::Approve { .. } | Self::Publish { .. } => true,
@@ -52,7 +51,7 @@ impl Action {
         }
     }
 
-    /// The command, by someone who knows what was heard.
+    /// Builds the command, taking request digests from `oracle`.
     pub(super) fn command(self, oracle: &Oracle) -> Command {
         let digest_of = |request: usize| {
             oracle

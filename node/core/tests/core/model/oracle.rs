@@ -1,4 +1,4 @@
-//! What should be, told beside the rules under test and by other ones.
+//! The model's oracle: an independent implementation of when a request may be published.
 
 use std::collections::BTreeSet;
 
@@ -9,38 +9,37 @@ use confman_testing::builders::{cluster_id, key, path, value};
 use super::action::Action;
 use super::{ROBOT, person};
 
-/// A request, as it was heard of.
+/// A request as the oracle tracks it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct TrackedRequest {
     pub(super) value: u8,
     pub(super) base: u64,
     pub(super) digest: Digest,
     pub(super) by_robot: bool,
-    /// Who had a hand in it.
     pub(super) contributors: BTreeSet<&'static str>,
-    /// Who has agreed to its very content.
+    /// The people who approved exactly this content.
     pub(super) approvers: BTreeSet<&'static str>,
     pub(super) is_closed: bool,
 }
 
-/// What should be, by rules of its own.
+/// The expected state, derived from the accepted actions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Oracle {
     pub(super) draft: Option<(u8, BTreeSet<&'static str>)>,
     pub(super) requests: Vec<TrackedRequest>,
     pub(super) live: u64,
     pub(super) is_set: bool,
-    /// Why a version should not be there.
+    /// Why the last published version violates the rules, if it does.
     pub(super) violation: Option<&'static str>,
 }
 
 impl Oracle {
-    /// True if an approval of the one request is one of the other, too.
+    /// Returns whether all requests have the same digest, so that an approval fits any of them.
     pub(super) fn digests_are_equal(&self) -> bool {
         self.requests.windows(2).all(|pair| pair[0].digest == pair[1].digest)
     }
 
-    /// Takes in a command that was accepted.
+    /// Records an accepted action.
     pub(super) fn record(&mut self, action: Action) {
         match action {
             Action::Draft { login, value } => {
@@ -100,7 +99,7 @@ impl Oracle {
         }
     }
 
-    /// A version is there that was not there before: should it be?
+    /// Records a new version, and sets `violation` if the rules should have prevented it.
     pub(super) fn check_published(&mut self, number: u64, request: usize) {
         let tracked = &self.requests[request];
         let approvals = tracked.approvers.difference(&tracked.contributors).count();

@@ -1,6 +1,7 @@
-//! Every order of approvals, undos, freezes, the leader's timer and the passing of time, for two requests for one key.
+//! An exhaustive model check of approvals, undos, freezes, the leader's timer and the clock, for two requests for one
+//! key.
 //!
-//! An oracle with rules of its own says what must be live after each step, so a step that is wrongly refused fails too.
+//! An independent oracle predicts the live value after each step, so a step that is wrongly rejected fails too.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ use confman_testing::world::World;
 
 use crate::oracle::version_of;
 
-/// The clock only takes the values 0 to this.
+/// The clock only takes the values from 0 to this.
 const LAST_SECOND: i64 = 3;
 const UNDO_SECONDS: u32 = 2;
 const PUBLISH_AT: i64 = 1;
@@ -50,13 +51,13 @@ enum Stage {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Request {
     scheduled: bool,
-    /// With an undo window: whether the operator may use it.
+    /// `None` without an undo window; otherwise whether the operator may undo.
     undo: Option<bool>,
     base: (u64, Option<usize>),
     stage: Stage,
 }
 
-/// What should be. Request `n` asks for the value `n`.
+/// The expected state. Request `n` proposes the value `n`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Oracle {
     now: i64,
@@ -123,7 +124,7 @@ impl Oracle {
 
     fn set_freeze(&mut self, until: i64) {
         let is_shorter = self.now < self.frozen_until && until < self.frozen_until;
-        // Only a request to lift it altogether is ever approved here.
+        // In this model, only requests that lift the freeze entirely are approved.
         self.is_lift_pending = is_shorter && until == 0;
         if !is_shorter {
             self.frozen_until = until;
@@ -156,7 +157,7 @@ impl Oracle {
     }
 }
 
-/// The real state machine, and the IDs that it has given.
+/// The real state machine, and the request IDs that it has assigned.
 #[derive(Clone)]
 struct SystemUnderTest {
     world: World,
@@ -185,7 +186,7 @@ impl SystemUnderTest {
         http_review_command(id, caller(who), &self.world.review_statement(who, id, decision))
     }
 
-    /// What `act` would come to as the log entry `index`.
+    /// Applies `action` as the log entry at `index`, without committing it.
     fn attempt(&self, action: Action, now: i64, index: u64) -> Option<Transition> {
         let command = match action {
             Action::Tick => return None,

@@ -1,4 +1,4 @@
-//! What is known of each key: its versions, its draft.
+//! The oracle's model of each key's versions, draft and metadata.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,36 +7,34 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::principal::Principal;
 use confman_core::value::ConfigValue;
 
-/// A namespace and a key of it.
+/// A namespace path and a key name.
 pub(super) type KeyPath = (String, String);
 
 pub(super) fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> KeyPath {
     (namespace.to_string(), key.to_string())
 }
 
-/// A value in the making, and the logins that wrote to it.
+/// An unpublished value, and the logins that wrote to it.
 pub(super) struct Draft {
     pub(super) value: ConfigValue,
     pub(super) contributors: BTreeSet<Principal>,
 }
 
-/// Every key.
 #[derive(Default)]
 pub(super) struct Keys {
-    /// Values in the order of their versions; a deletion is one without.
+    /// Values in version order; `None` is a deletion.
     versions: BTreeMap<KeyPath, Vec<Option<ConfigValue>>>,
     drafts: BTreeMap<KeyPath, Draft>,
-    /// What is said about a key beside its value.
     meta: BTreeMap<KeyPath, EntryMeta>,
 }
 
 impl Keys {
-    /// Number of the last version, a deletion counted, 0 before the first: what a change is made against.
+    /// The last version number, counting deletions; 0 before the first. It is the base of a new request.
     pub(super) fn last_version(&self, location: &KeyPath) -> u64 {
         self.versions.get(location).map_or(0, |versions| versions.len() as u64)
     }
 
-    /// What version `number` holds.
+    /// The value of version `number`; `None` for a deletion.
     pub(super) fn value(&self, location: &KeyPath, number: u64) -> Option<ConfigValue> {
         let at = usize::try_from(number).expect("few versions") - 1;
         self.versions[location][at].clone()
@@ -47,12 +45,12 @@ impl Keys {
         last.is_some_and(Option::is_some)
     }
 
-    /// True if the key is live and no namespace below may have it.
+    /// Returns whether the key is live and marked as final.
     pub(super) fn is_final(&self, location: &KeyPath) -> bool {
         self.is_live(location) && self.meta.get(location).is_some_and(|meta| meta.is_final)
     }
 
-    /// True if nobody has to agree to saying `meta`.
+    /// Returns whether setting `meta` needs no approval.
     pub(super) fn only_tightens(&self, location: &KeyPath, meta: &EntryMeta) -> bool {
         let empty = EntryMeta::default();
         let current = self.meta.get(location).unwrap_or(&empty);
@@ -66,7 +64,7 @@ impl Keys {
         self.meta.insert(location, meta);
     }
 
-    /// The draft, if it is of this value.
+    /// The key's draft, if its value matches the predicate.
     pub(super) fn draft_of(&self, location: &KeyPath, value: impl Fn(&ConfigValue) -> bool) -> Option<&Draft> {
         self.drafts.get(location).filter(|draft| value(&draft.value))
     }
@@ -82,7 +80,7 @@ impl Keys {
         assert!(self.drafts.remove(location).is_some(), "there was a draft");
     }
 
-    /// What has become a version is no draft any more.
+    /// Appends a version, and deletes the draft if it had that value.
     pub(super) fn add_version(&mut self, version: &Version) {
         let location = key_path(&version.namespace, &version.key);
         assert_eq!(version.number, self.last_version(&location) + 1, "no number twice");

@@ -1,4 +1,4 @@
-//! What loosens, and so waits for another admin.
+//! The oracle's model of governance requests that await a second admin.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +12,11 @@ use confman_core::proposal::{Command, Review, ReviewRequest};
 use super::Oracle;
 use super::keys::{KeyPath, key_path};
 
-/// What one admin alone does not decide.
+/// A change that one admin may not make alone.
 enum PendingChange {
     Settings {
         path: NamespacePath,
-        /// Name of the object that asked.
+        /// Name of the requesting object.
         object: Option<String>,
         governance: Governance,
     },
@@ -24,14 +24,13 @@ enum PendingChange {
     Aliases(BTreeMap<Principal, Principal>),
 }
 
-/// The same, and the login that asked for it.
+/// A pending change and the login that requested it.
 pub(super) struct Pending {
     by: Principal,
     change: PendingChange,
 }
 
 impl Pending {
-    /// What `command` asked for.
     pub(super) fn from_command(command: &Command) -> Self {
         let settings = |path: &NamespacePath, object, settings: &NamespaceSettings| PendingChange::Settings {
             path: path.clone(),
@@ -65,7 +64,7 @@ impl Pending {
 }
 
 impl Oracle {
-    /// Another admin of `/` has agreed.
+    /// Applies a pending change that another root admin has approved.
     pub(super) fn on_governance_approved(&mut self, review: &ReviewRequest) {
         let pending = self.pending.remove(review.request_id.as_str());
         let Pending { by, change } = pending.expect("it is there");

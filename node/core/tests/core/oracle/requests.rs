@@ -1,4 +1,4 @@
-//! Requests, as their submission told them, and what their approvals come to.
+//! The oracle's model of publish requests and of how their approvals are counted.
 
 use std::collections::BTreeSet;
 
@@ -19,31 +19,29 @@ use super::keys::key_path;
 use super::rights::login_of;
 use super::{Oracle, assert_signed};
 
-/// A request as its submission told it.
+/// A request, as recorded from its submission.
 pub(super) struct TrackedRequest {
     namespace: NamespacePath,
     keys: Vec<TrackedKey>,
-    /// By the strictest settings of those at its submission and at each approval.
+    /// Approvals required by the strictest settings at submission and at each approval.
     required: usize,
-    /// Made while somebody had to publish what is approved; that stays so.
+    /// True if publishing was manual at submission, which then stays so.
     is_manual: bool,
     digest: Digest,
-    /// The login that asked.
     requester: Principal,
-    /// Logins of all who had a hand in it.
+    /// The logins of all contributors.
     contributors: BTreeSet<Principal>,
     /// Accepted approvals, with the groups at the time.
     approvals: Vec<Actor>,
     is_closed: bool,
 }
 
-/// One of its keys.
 struct TrackedKey {
     key: ConfigKey,
     /// None for a deletion.
     value: Option<ConfigValue>,
     base: u64,
-    /// False if a change set asks for what is there already.
+    /// False if a change set requests the value that is already live.
     changes: bool,
 }
 
@@ -136,7 +134,7 @@ impl Oracle {
         self.requests.insert(id.to_owned(), tracked);
     }
 
-    /// Rejected or taken back.
+    /// Marks a request as rejected or withdrawn.
     pub(super) fn on_close(&mut self, id: &str) {
         self.requests.get_mut(id).expect("it was submitted").is_closed = true;
     }
@@ -158,7 +156,7 @@ impl Oracle {
         self.assert_decision(id, request(outcome), published, false);
     }
 
-    /// Who reviewed an open request, having seen just what was asked for.
+    /// Asserts that the review is of an open request and has its digest, and returns the reviewer.
     fn reviewer(&self, review: &ReviewRequest, decision: Decision) -> Actor {
         let id = review.request_id.as_str();
         let (actor, digest) = match &review.review {
@@ -178,7 +176,7 @@ impl Oracle {
         actor
     }
 
-    /// Whose approvals count now.
+    /// The people whose approvals currently count.
     fn eligible(&self, tracked: &TrackedRequest) -> BTreeSet<Principal> {
         let rights = &self.rights;
         let contributors: BTreeSet<_> = tracked.contributors.iter().map(|login| rights.person(login)).collect();
@@ -192,7 +190,7 @@ impl Oracle {
             .collect()
     }
 
-    /// Fails unless the request is now as what is known of it says; `waits` for somebody to publish it.
+    /// Asserts that the request is in the state that the model predicts. `waits` is true if it needs a manual publish.
     fn assert_decision(&mut self, id: &str, request: &PublishRequest, published: &[&Version], waits: bool) {
         let tracked = &self.requests[id];
         let now = self.rights.required(tracked.namespace.as_str(), &tracked.requester);

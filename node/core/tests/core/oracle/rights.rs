@@ -1,4 +1,4 @@
-//! Who may do what, and how many must agree, by the settings in force.
+//! The oracle's model of roles and required approvals under the settings in force.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use confman_core::namespace::{Governance, PublishMode, Workflow};
 use confman_core::principal::{Actor, Principal};
 use confman_testing::builders::{subject, workflow};
 
-/// Settings of every namespace, and who is behind which login.
+/// The governance of every namespace, and the aliases.
 #[derive(Default)]
 pub(super) struct Rights {
     governance: BTreeMap<String, Governance>,
@@ -25,12 +25,11 @@ impl Rights {
         self.persons = persons;
     }
 
-    /// Who is behind a login, as far as is known now.
+    /// Resolves a login under the current aliases.
     pub(super) fn person(&self, login: &Principal) -> Principal {
         self.persons.get(login).unwrap_or(login).clone()
     }
 
-    /// True if a named person is behind the login.
     pub(super) fn is_human(&self, login: &Principal) -> bool {
         let person = self.person(login).to_string();
         person.starts_with("user:") && !person.starts_with("user:system:") && person != "user:kubernetes-admin"
@@ -45,7 +44,7 @@ impl Rights {
             .collect()
     }
 
-    /// The namespaces above that `namespace` inherits from.
+    /// The ancestors that `namespace` inherits from.
     pub(super) fn inherited(&self, namespace: &str) -> Vec<&str> {
         let mut above = Vec::new();
         for (path, governance) in self.lineage(namespace) {
@@ -78,7 +77,7 @@ impl Rights {
         ranks.last().copied()
     }
 
-    /// The strictest workflow of all that reach `namespace`.
+    /// The strictest workflow of `namespace` and its ancestors.
     pub(super) fn workflow(&self, namespace: &str) -> Workflow {
         let mut strictest: Option<Workflow> = None;
         for (path, governance) in self.lineage(namespace) {
@@ -95,12 +94,12 @@ impl Rights {
         strictest.expect("the top says something")
     }
 
-    /// True if what is approved waits for somebody to publish it.
+    /// Returns whether approved requests need a manual publish.
     pub(super) fn is_manual(&self, namespace: &str) -> bool {
         self.workflow(namespace).publish == Some(PublishMode::Manual)
     }
 
-    /// How many must agree to what `requester` asks for.
+    /// The approvals that a request by `requester` needs.
     pub(super) fn required(&self, namespace: &str, requester: &Principal) -> usize {
         let by_machine = !self.is_human(requester);
         usize::from(self.workflow(namespace).min_approvers) + usize::from(by_machine)

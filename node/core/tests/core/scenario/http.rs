@@ -1,4 +1,4 @@
-//! What authenticated callers do in a scenario, and what the schemas are said to have found.
+//! Builds a scenario's HTTP commands, and the schema verdicts that the leader would attach.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,7 @@ use confman_testing::world::{World, lineage};
 use super::step::Step;
 
 impl Step<'_> {
-    /// The command of an authenticated caller; none if nobody does that.
+    /// The HTTP command for `verb`, or `None` if the verb is unknown.
     pub(super) fn http_command(&self, world: &World, verb: &str) -> Option<Command> {
         let actor = caller(self.who);
         Some(match verb {
@@ -180,7 +180,7 @@ impl Step<'_> {
         })
     }
 
-    /// All aliases anew: `aliases=LOGIN>PERSON,…`; the rest stays.
+    /// Replaces all aliases with `aliases=LOGIN>PERSON,…`. Also takes `anonymous` and `humans=`; other settings stay.
     fn set_identity(&self, world: &World, actor: Actor) -> Command {
         let cluster = world.state.cluster().expect("memory is always readable");
         let current = cluster.map_or_else(Identity::default, |cluster| cluster.identity.clone());
@@ -220,7 +220,7 @@ impl Step<'_> {
         })
     }
 
-    /// `hooks=NAME,…`; a name that ends with `+` also hears of the namespaces below.
+    /// `hooks=NAME,…`; a name that ends with `+` is recursive.
     pub(super) fn webhooks(&self) -> Vec<WebhookTarget> {
         let target = |name: &str| WebhookTarget {
             recursive: name.ends_with('+'),
@@ -229,16 +229,19 @@ impl Step<'_> {
         self.list("hooks").into_iter().map(target).collect()
     }
 
-    /// What the schemas say about the key of the request that is reviewed.
+    /// The verdict for the key of the targeted request.
     pub(super) fn request_verdict(&self, world: &World) -> Option<Verdict> {
         let request = world.request(self.target)?;
         let key = request.key()?.clone();
         self.verdict(world, &request.namespace, &key)
     }
 
-    /// `judged` is a verdict on what holds now, with `content` also on all of the namespace; `violations=2` of them
-    /// found; `encrypted` and `sensitive` are what the schema calls the key; `outdated` looked too early, and
-    /// `outdated=live` or `outdated=content` at another version or other content. `warned=1`: it has so many warnings.
+    /// Builds a verdict from the options:
+    ///
+    /// - `judged` attaches a verdict for the current state; with `content` it also covers the content revision.
+    /// - `violations=N` and `warned=N` add that many violations and warnings.
+    /// - `encrypted` and `sensitive` set the key's rules.
+    /// - `outdated` uses an earlier schema revision, `outdated=live` another version, `outdated=content` other content.
     pub(super) fn verdict(&self, world: &World, namespace: &NamespacePath, key: &ConfigKey) -> Option<Verdict> {
         if !self.has("judged") {
             return None;

@@ -1,4 +1,4 @@
-//! One line of a scenario: who, what, with which options, and the command that it is.
+//! Parses one action line of a scenario into a command.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,8 @@ use confman_testing::builders::{
 };
 use confman_testing::world::World;
 
-/// One line: who does it, to what, with which options. An option that nothing asked for is a mistake in the scenario.
+/// One action line: the user, the target and the options. Options are consumed as they are read, and an unused one
+/// fails the test.
 pub(super) struct Step<'a> {
     pub(super) who: &'a str,
     pub(super) target: &'a str,
@@ -104,7 +105,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// `min=2 unreviewed publish=manual rollback=instant channels=http`, each where the line says it.
+    /// `min=2 unreviewed publish=manual rollback=instant channels=http`, all optional.
     pub(super) fn workflow(&self) -> Option<Workflow> {
         let min_approvers = self.number("min").map(|min| u8::try_from(min).expect("a small number"));
         let require_approval = !self.has("unreviewed");
@@ -175,7 +176,7 @@ impl<'a> Step<'a> {
         governance
     }
 
-    /// Signed by `key=`, or with `forged` by another one in its name.
+    /// Signs with the key `signed=`. With `forged`, another key signs under that key's ID.
     fn signed<S: Statement>(&self, statement: S) -> Signed<S> {
         let key_id = self.option_or("signed", KEY);
         if self.has("forged") {
@@ -254,7 +255,7 @@ impl<'a> Step<'a> {
         command
     }
 
-    /// The whole governance of the cluster: what the line does not give stays as it is.
+    /// Builds a `GovernCluster` command. Settings that the line omits keep their current values.
     fn govern(&self, world: &World) -> Command {
         let (cluster, root) = (world.cluster(), world.namespace("/"));
         let current = ClusterGovernance::in_force(&cluster, &root.expect("it begins with a cluster"));
@@ -311,7 +312,7 @@ impl<'a> Step<'a> {
         Some(delegations.into_iter().collect())
     }
 
-    /// The key that the line names, for `days=` from now.
+    /// The stamp key that the line targets, valid for `days=` from now.
     pub(super) fn stamp_key(&self, world: &World) -> StampKey {
         let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
         let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);

@@ -1,5 +1,5 @@
-//! The whole chain as lines of JSON, oldest event first, in the memory of a few events: what the caller may not read, or
-//! did not ask for, is a stub, so that the chain can be verified all the same.
+//! Streams the whole audit chain as JSON lines, oldest first, holding only a few events in memory. Events that the
+//! caller may not read or filtered out become stubs, so that the chain can still be verified.
 
 use std::io;
 use std::ops::Bound;
@@ -21,22 +21,22 @@ use super::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters};
 use crate::http::response::reply;
 
-/// Media types that ask for an export; the first is what it is answered with.
+/// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
-/// Events that are in memory at once.
+/// Number of events read per chunk.
 const BATCH_SIZE: usize = 64;
 
-/// What is shown to whom.
+/// Selects the events that an export shows in full.
 pub(super) struct ExportScope {
-    /// Events outside of it are hidden.
+    /// Events outside this namespace and its descendants are hidden.
     pub(super) namespace: NamespacePath,
     /// Whether the query leaves out events that the caller could read.
     pub(super) filtered: bool,
-    /// What else must hold for an event to be shown.
+    /// The additional filter and access check for events inside `namespace`.
     pub(super) is_visible: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
 
-/// True if the caller accepts lines of JSON. The parameters of pages are refused then.
+/// Returns `true` if `Accept` asks for an export. Rejects pagination parameters in that case.
 pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     let lines = ctx.headers().get_all(ACCEPT).iter();
     let mut ranges = lines
@@ -69,13 +69,13 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     Ok(requested)
 }
 
-/// True for a quality of zero.
+/// Returns `true` for a `q=0` parameter.
 fn is_zero_quality(part: &str) -> bool {
     part.strip_prefix("q=")
         .is_some_and(|quality| quality.starts_with('0') && quality.trim_end_matches(['0', '.']).is_empty())
 }
 
-/// Begins the export. The chain ends where it ended when this was called.
+/// Starts streaming an export that ends at the chain's current head.
 pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Body>, Problem> {
     let (head, cluster) = app
         .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?)))
@@ -121,14 +121,14 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     Ok(response)
 }
 
-/// How far an export is.
+/// The state of an export in progress.
 struct AuditExporter {
     state: StateReader,
     permits: Arc<Semaphore>,
     scope: ExportScope,
     head: AuditHead,
     last: Option<AuditPosition>,
-    /// Lines that are not sent yet.
+    /// Encoded lines that have not been sent yet.
     lines: Vec<u8>,
     exported: u64,
     hidden: u64,
@@ -136,12 +136,13 @@ struct AuditExporter {
 }
 
 impl AuditExporter {
-    /// The next lines; none behind the last. An error breaks the connection, and the export has no end then.
+    /// Returns the next chunk, or `None` after the last. An error aborts the connection, leaving the export without its
+    /// end line.
     async fn next_chunk(mut self) -> io::Result<Option<(Bytes, Self)>> {
         if self.is_done {
             return Ok(None);
         }
-        // Only who reads holds a place: one who is slow to take the lines keeps nobody waiting.
+        // Hold the permit only while reading, so that a slow client does not block other exports.
         let permit = Arc::clone(&self.permits).acquire_owned().await;
         let task = tokio::task::spawn_blocking(move || {
             let state = self.state.clone();
@@ -156,7 +157,7 @@ impl AuditExporter {
         Ok(Some((lines.into(), exporter)))
     }
 
-    /// Writes the next events, and the end behind the last.
+    /// Encodes the next batch of events, followed by the end line once the head is reached.
     fn read_batch(&mut self, view: &SnapshotView<'_>) -> io::Result<()> {
         let (mut failed, exported_before) = (None, self.exported);
         if exported_before < self.head.count {

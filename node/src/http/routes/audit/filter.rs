@@ -1,4 +1,4 @@
-//! Which events a query asks for.
+//! Parses and applies the filter parameters of an audit query.
 
 use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
@@ -11,21 +11,20 @@ use serde::de::value::Error;
 
 use crate::http::extract::context::{RequestContext, bad_parameter};
 
-/// All of what is given must hold.
+/// An event must match every field that is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AuditFilter {
     actor: Option<Principal>,
     key: Option<ConfigKey>,
     action: Option<AuditAction>,
     request: Option<RequestId>,
-    /// Not before.
+    /// Inclusive lower bound.
     from: Option<Timestamp>,
-    /// Before.
+    /// Exclusive upper bound.
     to: Option<Timestamp>,
 }
 
 impl AuditFilter {
-    /// Parses the parameters of `call`.
     pub(super) fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
         let filter = Self {
             actor: parse_parameter(ctx, "actor", Principal::parse)?,
@@ -41,12 +40,11 @@ impl AuditFilter {
         }
     }
 
-    /// True if it lets everything through.
+    /// Returns `true` if no filter is set.
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// True if the query asks for `event`.
     pub(super) fn matches(&self, event: &AuditEvent) -> bool {
         let Self {
             actor,
@@ -70,7 +68,8 @@ impl AuditFilter {
             && to.is_none_or(|to| event.time < to)
     }
 
-    /// True if nothing from `event` on, read in `order`, is in the time asked for: time never runs back in the chain.
+    /// Returns `true` if `event` and all that follow it in `order` are outside the time range. Event times never
+    /// decrease along the chain.
     pub(super) fn is_past(&self, event: &AuditEvent, order: Order) -> bool {
         match order {
             Order::OldestFirst => self.to.is_some_and(|to| event.time >= to),

@@ -19,16 +19,16 @@ use crate::http::App;
 use crate::http::extract::context::storage_problem;
 use crate::raft::validate::Validator;
 
-/// The actions that publish a version of a key. The versions and digests of other events are of schemas, drafts or
-/// governance, or did not change.
+/// The actions that publish a version of a key. In other events, versions and digests are unchanged or refer to
+/// schemas, drafts or governance.
 const PUBLISHING_ACTIONS: [AuditAction; 3] = [
     AuditAction::ConfigPublished,
     AuditAction::ConfigUnreviewed,
     AuditAction::ConfigRolledBack,
 ];
 
-/// `page` with values, cut short once they reach [`limits::AUDIT_VALUES`]. The caller must be allowed to see the values
-/// of every event on it.
+/// Adds values to `page`, truncating it once they reach [`limits::AUDIT_VALUES`]. The caller must be allowed to see the
+/// values of every event on the page.
 pub(super) async fn add(
     app: &App,
     page: Page<AuditEvent, AuditPosition>,

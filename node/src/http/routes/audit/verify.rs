@@ -1,4 +1,4 @@
-//! Walks the chain of the audit on this node, in the memory of a few events and a bounded number of them a call.
+//! Verifies this node's audit chain in small batches, with a bounded number of events per request.
 
 use std::ops::Bound;
 
@@ -20,10 +20,10 @@ use crate::http::extract::context::RequestContext;
 use crate::http::extract::cursor;
 use crate::http::response::reply;
 
-/// Events that are read at once.
+/// Number of events read per batch.
 const BATCH_SIZE: usize = 256;
 
-/// How far the walk is.
+/// The state of a verification in progress.
 #[derive(Default)]
 struct ChainVerifier {
     chain: Chain,
@@ -31,7 +31,7 @@ struct ChainVerifier {
     broken: Option<ChainError>,
 }
 
-/// Walks from the first event, or from where the cursor says, to the head that the state has now.
+/// Verifies from the first event, or from the cursor, towards the current head. Returns a cursor if events remain.
 pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let start = cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?;
     let actor = ctx.actor()?;
@@ -61,7 +61,7 @@ pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
     reply::json_with_freshness(read_point, &to_view(ctx, &head, &verifier))
 }
 
-/// Walks all of the chain that `state` has; how many events that are.
+/// Verifies the entire chain in `state`, and returns the number of events.
 pub(crate) fn verify_chain(state: &StateReader) -> Result<Result<u64, ChainError>, ReadError> {
     state.read(|view| {
         let (head, mut verifier) = begin(view, None)?;
@@ -99,7 +99,8 @@ fn to_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVerifier) -> 
     }
 }
 
-/// Number of events before the walk, and the last of them. Whoever forges it deceives nobody else.
+/// Parses a cursor into the number of events already verified and the position of the last. A forged cursor misleads
+/// only its sender.
 fn parse_cursor(text: &str) -> Result<(u64, AuditPosition), Problem> {
     let (count, rest) = text.split_once('.').ok_or_else(cursor::invalid_cursor)?;
     let count = count.parse().map_err(|_| cursor::invalid_cursor())?;
@@ -131,7 +132,7 @@ fn begin(
 }
 
 impl ChainVerifier {
-    /// Walks the next events. One that is missing at the end shows as a chain that ends too early.
+    /// Verifies the next batch. Events missing at the end are reported as a chain that ends too early.
     fn verify_batch(mut self, view: &SnapshotView<'_>, head: &AuditHead) -> Result<Self, ReadError> {
         let range = AuditRange {
             from: self.last.map_or(Bound::Unbounded, Bound::Excluded),

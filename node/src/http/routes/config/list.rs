@@ -23,36 +23,36 @@ use crate::http::response::{listing, reply};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 
-/// Most bytes that a page without values reads: only one value is in memory at a time, but each comes from the disk.
+/// Read limit for a page without values. Values are still read from disk, though only one is in memory at a time.
 const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 
-/// Pages of the audit log that are searched for a change set; a listing that paused for longer restarts.
+/// Maximum audit pages searched for a change set. A listing that is further behind must restart.
 const MAX_AUDIT_PAGES: usize = 100;
 
-/// What is listed, and for whom.
+/// The parameters of a key listing.
 struct Listing {
     caller: AuthenticatedCaller,
     namespace: NamespacePath,
     start: ListPosition,
     recursive: bool,
-    /// What opens sealed values, where values are asked for.
+    /// The decryption keys, if the request asks for values.
     secrets: Option<Secrets>,
     prefix: String,
 }
 
-/// Where a listing goes on: behind this key of this namespace.
+/// The position at which a listing resumes: after `key`, or at the start of `namespace`.
 struct ListPosition {
     namespace: NamespacePath,
     key: Option<ConfigKey>,
 }
 
-/// The beginning of a page as JSON, and where the next one begins.
+/// The unterminated JSON of a page's items, and the position of the next page.
 struct PartialPage {
     body: Vec<u8>,
     next: Option<ListPosition>,
 }
 
-/// One page of `namespace`, which the caller may read.
+/// Responds with one page of `namespace`. The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,
@@ -66,7 +66,7 @@ pub(super) async fn list(
     let with_values = ctx.flag("values")?;
     let (start, since) = start_position(ctx, namespace)?;
     if since.is_some_and(|since| since > app.judge.applied().index) {
-        // The last page came from a node that is ahead of this one.
+        // The previous page came from a node that is ahead of this one.
         app.read_barrier().await?;
     }
     let listing = Listing {
@@ -100,7 +100,7 @@ pub(super) async fn list(
     body.push(b'}');
     let mut response = listing::from_json(ctx.headers(), body).await?;
     if with_values {
-        // There may be a secret among them.
+        // The values may include secrets.
         reply::set_no_store(&mut response);
     }
     reply::set_freshness_headers(&mut response, read_point);
@@ -108,8 +108,9 @@ pub(super) async fn list(
 }
 
 impl Listing {
-    /// Whether the state of `view` and that at log index `since` may differ by a change set in the namespace that the last page ended
-    /// in. Pages are ordered by namespace, so no other can be split. Changes of single keys do not restart a listing.
+    /// Whether a change set may have been published, after log index `since`, in the namespace where the previous page
+    /// ended. Pages are ordered by namespace, so no other namespace can be split. Single-key changes do not restart a
+    /// listing.
     fn has_change_set(&self, view: &SnapshotView<'_>, since: u64) -> Result<bool, ReadError> {
         let Some(namespace) = self.start.key.as_ref().map(|_| &self.start.namespace) else {
             return Ok(false);
@@ -144,7 +145,7 @@ impl Listing {
         Ok(true)
     }
 
-    /// The beginning of a page: the live versions of the namespaces, in order of path and key, from one state.
+    /// Serializes one page of live versions from a single state, ordered by namespace and key.
     fn collect(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
@@ -156,7 +157,7 @@ impl Listing {
         Ok(written.map(|()| PartialPage { body, next }))
     }
 
-    /// Hands the live versions to `take`; all namespaces share one page's room. Where the next page begins.
+    /// Passes live versions to `take` until the page is full, and returns the position of the next page.
     fn walk(
         &self,
         view: &SnapshotView<'_>,
@@ -202,7 +203,7 @@ impl Listing {
             .filter(|path| is_allowed(namespaces, &self.caller, Action::ReadPublished, path))
     }
 
-    /// Appends one item as JSON, its value as a read of it alone shows it.
+    /// Appends one item as JSON, in the same form as a read of that key alone.
     fn write_item(&self, version: Version, body: &mut Vec<u8>) -> Result<(), Problem> {
         let end = body.len();
         if body.last() != Some(&b'[') {
@@ -228,7 +229,7 @@ impl ListPosition {
     }
 }
 
-/// The place that the cursor names, or the beginning, and the log index of the last page where the cursor has it.
+/// Returns the position to start from and, if the cursor has it, the log index of the previous page.
 fn start_position(ctx: &RequestContext, namespace: &NamespacePath) -> Result<(ListPosition, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         let namespace = namespace.clone();

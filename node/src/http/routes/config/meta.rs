@@ -1,4 +1,4 @@
-//! What people say about a key beside its value: `…/{key}:meta`.
+//! Reads and patches a key's metadata, at `…/{key}:meta`.
 
 use axum::body::Body;
 use confman_api::config::MetaPatch;
@@ -19,13 +19,13 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 
-/// The suffix of the path.
+/// The path suffix that addresses a key's metadata.
 pub const SUFFIX: &str = target::META;
 
-/// How often a change is made once more because somebody else has changed the same key in between.
+/// Maximum read-modify-write attempts when concurrent requests change the same key.
 const MAX_ATTEMPTS: u32 = 8;
 
-/// What is said about a key.
+/// Returns a key's metadata.
 pub fn read(app: &App, target: &KeyTarget) -> Result<Response<Body>, Problem> {
     reply::json(&load_meta(app, target)?)
 }
@@ -36,7 +36,7 @@ fn load_meta(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<Entr
     Ok(entry.ok_or_else(not_found)?.meta)
 }
 
-/// Changes the fields that the body names (RFC 7396); what clears `final` or a pin waits for others.
+/// Applies a JSON merge patch (RFC 7396) to a key's metadata. Clearing `final` or a pin requires approval.
 pub async fn describe(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
@@ -48,7 +48,7 @@ pub async fn describe(app: &App, ctx: &RequestContext, body: Body) -> Result<Res
     let incoming = write::begin(app, ctx, body, Action::Govern, &target.namespace).await?;
     let changes: MetaPatch = body::parse_request(&incoming.bytes)?;
     for _ in 0..MAX_ATTEMPTS {
-        // What the body does not name must stay as it is, also where another node has just changed it.
+        // Fields that the patch omits must keep their latest value, even if it was just written through another node.
         app.read_barrier().await?;
         let before = load_meta(app, &target)?;
         let expected = Precondition::Digest(Digest::of_canonical(&before));

@@ -13,7 +13,7 @@ use crate::http::extract::cursor;
 use crate::http::response::listing;
 use crate::raft::read::ReadPoint;
 
-/// One page of `namespace`, whose drafts the caller may read.
+/// Responds with one page of the namespace's drafts. The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,

@@ -1,4 +1,5 @@
-//! Parts of a namespace that are read and replaced on their own, and what another schema would break.
+//! The settings of a namespace that can be read and replaced separately, such as `:roles`, and the dry run for
+//! `:schema`.
 
 use axum::body::Body;
 use confman_api::namespaces::{FreezeSettingView, NamespaceView, RolesView, SchemaBindingView, WorkflowView};
@@ -20,25 +21,21 @@ use crate::raft::validate::ValidationError;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 
-/// What behind the colon.
+/// The part of a namespace selected by the path's `:suffix`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Subresource {
-    /// Everything.
+    /// All settings.
     Whole,
-    /// Role assignments.
     Roles,
-    /// The binding of a schema.
+    /// The schema binding.
     Schema,
-    /// The workflow.
     Workflow,
-    /// The freeze.
     Freeze,
-    /// The webhooks.
     Webhooks,
 }
 
 impl Subresource {
-    /// What one must be allowed to do to read it: how webhooks do is for those who can mend them.
+    /// The permission needed to read this subresource. Webhook status is only for admins, who can fix the webhooks.
     pub(super) const fn read_action(self) -> Action {
         match self {
             Self::Whole | Self::Roles | Self::Schema | Self::Workflow | Self::Freeze => Action::ReadPublished,
@@ -46,7 +43,7 @@ impl Subresource {
         }
     }
 
-    /// Parses what is behind the colon.
+    /// Parses the suffix after the colon.
     pub(super) fn parse(text: &str) -> Result<Self, Problem> {
         match text {
             "settings" => Ok(Self::Whole),
@@ -63,7 +60,7 @@ impl Subresource {
     }
 }
 
-/// The part of `namespace`.
+/// Responds with one subresource of `namespace`.
 pub(super) fn show(
     app: &App,
     subresource: Subresource,
@@ -97,7 +94,7 @@ pub(super) fn show(
     }
 }
 
-/// `settings` with the part in `bytes`.
+/// Returns `settings` with one subresource replaced by the JSON in `bytes`.
 pub(super) fn replace(
     subresource: Subresource,
     settings: &NamespaceSettings,
@@ -115,7 +112,7 @@ pub(super) fn replace(
     Ok(settings)
 }
 
-/// The freeze in a body. One that is over already would freeze nothing.
+/// Parses a freeze, rejecting one that has already ended.
 fn parse_freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
     let freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze;
     match freeze
@@ -132,7 +129,7 @@ fn parse_freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
     }
 }
 
-/// What the schema of `settings` would break over the live values and open requests of the namespace.
+/// Reports the live values and open requests that would violate the schema in `settings`.
 pub(super) async fn dry_run_schema(
     app: &App,
     path: &NamespacePath,

@@ -1,4 +1,4 @@
-//! Decides about a publish request: approve, reject, withdraw, publish, undo.
+//! Handles decisions on a publish request: approve, reject, withdraw, publish and undo.
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
@@ -30,7 +30,7 @@ fn parse_decision(action: &str) -> Option<Decision> {
     }
 }
 
-/// `{id}/approve`, `/reject`, `/withdraw`, `/publish` or `/undo`.
+/// Handles `{id}/approve`, `/reject`, `/withdraw`, `/publish` and `/undo`.
 pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let rest = ctx.path().strip_prefix(PREFIX).unwrap_or("");
     let (id, action) = rest.split_once('/').unwrap_or((rest, ""));
@@ -40,7 +40,8 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         Problem::new(ProblemType::NotFound, detail).field("action")
     })?;
     let request = find_request(app, &id).await?;
-    // What a person may do with a request they can see is for the rules: the requester withdraws without a role.
+    // Require only read access here, because a requester needs no other role to withdraw. The state machine authorizes
+    // the decision.
     let incoming = write::begin(app, ctx, body, Action::ReadPublished, &request.namespace).await?;
     let decision_body: DecisionBody = if incoming.bytes.is_empty() {
         DecisionBody::default()
@@ -64,7 +65,8 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     write::json_response(StatusCode::OK, &view, result.index)
 }
 
-/// Nobody compared the request with what is there now: it ends, and is asked for again on top of that.
+/// Builds the problem for a request whose base has changed. Nobody reviewed it against the current values, so it must
+/// be resubmitted.
 fn superseded_problem(request: &PublishRequest) -> Problem {
     let note = request
         .steps
@@ -82,7 +84,7 @@ fn superseded_problem(request: &PublishRequest) -> Problem {
     Problem::new(ProblemType::Superseded, detail)
 }
 
-/// The request, by the newest state: it may just have been opened elsewhere.
+/// Loads a request, catching up on a miss in case it was just opened through another node.
 async fn find_request(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
     let state = app.reader.state();
     if let Some(request) = state.request(id).map_err(|error| storage_problem(&error))? {
@@ -93,7 +95,7 @@ async fn find_request(app: &App, id: &RequestId) -> Result<PublishRequest, Probl
     request.ok_or_else(not_found)
 }
 
-/// An approval says what it approves; who takes back or says no need not.
+/// Returns the digest that the decision applies to. Only reject and withdraw may omit it.
 fn reviewed_digest(decision: Decision, given: Option<Digest>, request: &PublishRequest) -> Result<Digest, Problem> {
     match (decision, given) {
         (_, Some(digest)) => Ok(digest),

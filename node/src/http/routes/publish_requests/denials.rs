@@ -1,4 +1,4 @@
-//! Why the caller may not approve, reject, publish, withdraw or undo a request.
+//! Explains why the caller may not approve, reject, publish, withdraw or undo a request.
 
 use confman_api::publish_request::{RefusalView, RefusalsView};
 use confman_core::apply::decision_refusal;
@@ -12,7 +12,8 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::CredentialError;
 use crate::time::now;
 
-/// What `caller` would be told now. A Kubernetes login can decide only what an object stands for.
+/// Returns the rejection that each decision by `caller` would get now. A Kubernetes login can only decide requests that
+/// are backed by a Kubernetes object.
 pub(super) fn for_caller(
     view: &SnapshotView<'_>,
     at: LogPosition,
@@ -40,7 +41,7 @@ pub(super) fn for_caller(
             })
         }))
     };
-    // The status of a governed object takes approvals and rejections only.
+    // The status of a governed object only accepts approvals and rejections.
     let needs_old_spec = (is_kubernetes_login && request.object.is_none()).then(|| RefusalView {
         code: "kubernetesLogin".to_owned(),
         message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),

@@ -1,4 +1,5 @@
-//! What a request changes beyond its own keys: the descendants that it reaches, and the values that `final` or `inherit` change.
+//! Describes a request's effects beyond its own keys: the descendants that it affects, and values changed through
+//! `final` or `inherit`.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::changes;
 use crate::raft::validate::{MayRead, Validator};
 
-/// Most indirect changes that are listed.
+/// Maximum number of indirect changes in a response.
 const MAX_LISTED: usize = 200;
 
 /// Names the affected descendants that the caller may read, and counts the others.
@@ -24,7 +25,8 @@ pub(super) fn impact_view(effect: &Effect, may_read: MayRead<'_>) -> ImpactView 
     }
 }
 
-/// The values that `request` changes through `final` or `inherit`. A descendant is listed only where it differs from the namespace.
+/// Lists the values that `request` changes through `final` or `inherit`. A descendant is listed only where it differs
+/// from the request's namespace.
 pub(super) fn indirect_changes(
     validator: &Validator,
     state: &SnapshotView<'_>,
@@ -34,7 +36,7 @@ pub(super) fn indirect_changes(
 ) -> Result<Vec<EffectiveChangeView>, ReadError> {
     let own = effect.own();
     let current = crate::auth::access::layers(state.namespaces(), own.path());
-    // Before `inherit` is on, the ancestors' keys are not for this namespace's readers.
+    // Until `inherit` is enabled, this namespace's readers may not see the ancestors' keys.
     let is_visible = |path: &_| current.contains(path) || may_read(path);
     let mut listed = Vec::new();
     let requested: BTreeMap<_, _> = request.changes().map(|change| (change.key, change)).collect();

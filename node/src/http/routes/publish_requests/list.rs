@@ -1,4 +1,4 @@
-//! Lists publish requests: those of namespaces that the caller may read, the last submitted first.
+//! Lists the publish requests of the namespaces that the caller may read, newest first.
 
 use std::sync::Arc;
 
@@ -24,13 +24,13 @@ use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::listing;
 
-/// Most bytes of requests that are read for one page.
+/// Maximum bytes of requests scanned for one page.
 const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 
-/// Log index of the submission, and id.
+/// A position in the listing: the submission's log index and the request ID.
 type ListPosition = (u64, RequestId);
 
-/// Which requests are listed, and for whom.
+/// The caller and filters of a listing.
 struct Listing {
     actor: AuthenticatedCaller,
     below: NamespacePath,
@@ -40,7 +40,7 @@ struct Listing {
     before: Option<ListPosition>,
 }
 
-/// One page. Only so many requests are looked at, so a page may have few items, or none, and not be the last.
+/// Returns one page. The scan is bounded, so a page may be short or empty without being the last.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let listing = Listing::from_query(ctx)?;
@@ -50,7 +50,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         listing.may_list(namespaces) || (!has_namespace && reads_any())
     };
     let read_point = app.wait_for_consistency(ctx, may_wait).await?;
-    // Who names no namespace is shown what they may read of all.
+    // Without a `namespace` parameter, list whatever the caller may read.
     if has_namespace && !listing.may_list(&app.reader.state().namespaces()) {
         let detail = "the parameter namespace names none that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail).field("namespace"));
@@ -95,7 +95,7 @@ impl Listing {
         is_allowed(namespaces, &self.actor, Action::ReadPublished, path)
     }
 
-    /// Whether only requests that are still open can be on the page.
+    /// Whether the filters match only open requests.
     fn is_open_only(&self) -> bool {
         self.waiting_for_me || self.state.is_some_and(|state| !state.is_final())
     }
@@ -123,7 +123,7 @@ impl Listing {
         })
     }
 
-    /// The filters that look at the request alone. A submitter is found under every login of theirs.
+    /// Applies the state and submitter filters. A submitter matches under any of their logins.
     fn matches(&self, request: &PublishRequest, cluster: Option<&Arc<ClusterRecord>>) -> bool {
         let person = |login: &Principal| match cluster {
             Some(cluster) => cluster.identity.canonical(login),

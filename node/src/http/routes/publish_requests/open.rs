@@ -1,4 +1,4 @@
-//! Submits a change of one key or a change set, or only validates it.
+//! Submits a publish request for one key or a change set, or validates it in a dry run.
 
 use axum::body::Body;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
@@ -25,10 +25,10 @@ use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::raft::validate::ValidationError;
 
-/// Opens a publish request.
+/// Opens a publish request. Its changes are given directly, or computed from `reverts` or `restoreTo`.
 pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let is_dry_run = ctx.flag("dryRun")?;
-    // The body names the namespace, so it is read before anyone can say who may.
+    // The namespace is in the body, so the body must be read before the caller can be authorized.
     let bytes = body::read(ctx, body).await?;
     body::expect_json(ctx.headers())?;
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
@@ -79,7 +79,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     Ok(response)
 }
 
-/// Runs the command on this node's state, as the log would, and keeps nothing.
+/// Validates and applies the command against a snapshot of this node's state, without storing anything.
 async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let (validator, state) = (app.judge.clone(), app.reader.state().clone());
@@ -94,12 +94,12 @@ async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Resul
     let Outcome::Request(mut request) = outcome else {
         return Err(reply::unexpected_outcome(&outcome));
     };
-    // Not the ID of the next log entry, which a real request may get.
+    // Replace the generated ID, which a real request at the next log index could also get.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
     reply::json(&view_with_review(app, *request, Some(ctx.actor()?)).await?)
 }
 
-/// The fields that only a change set has.
+/// Detects the fields that only a change set body has.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ChangeSetFields {
@@ -108,7 +108,7 @@ struct ChangeSetFields {
     restore_to: Option<IgnoredAny>,
 }
 
-/// Either form of the body as a change set, and whether it was given as one.
+/// Parses a single-key or change set body into a change set. The flag is `true` if the body was a change set.
 fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
     let fields = body::parse_json::<ChangeSetFields>(bytes);
     if fields.is_ok_and(|found| found.changes.or(found.reverts).or(found.restore_to).is_some()) {
@@ -150,6 +150,7 @@ fn check_key_count(keys: usize) -> Result<(), Problem> {
     Ok(())
 }
 
+/// Parses each change's value. A put without a value refers to the key's current draft.
 async fn resolve_changes(
     app: &App,
     namespace: &NamespacePath,
@@ -165,7 +166,7 @@ async fn resolve_changes(
             String::new()
         };
         let (value, mut draft) = (parse_change_value(&change, &field_prefix)?, change.draft);
-        // No value means the draft as it is now, which may be newer than what this node has applied.
+        // Without a value, use the latest draft, which this node may not have applied yet.
         if change.operation == Operation::Put && value.is_none() && draft.is_none() {
             if !std::mem::replace(&mut is_caught_up, true) {
                 app.read_barrier().await?;

@@ -1,4 +1,4 @@
-//! Works out the changes that undo a published request, or that restore a namespace to an earlier time.
+//! Computes the changes that revert a published request, or restore a namespace to an earlier time.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -20,7 +20,8 @@ fn nothing_to_do(field: &str, detail: String) -> Problem {
     Problem::new(ProblemType::Conflict, detail).field(field)
 }
 
-/// The changes that undo the request `id` of `namespace`.
+/// Returns the changes that revert request `id`. Fails if a key has changed since in a way that the state machine would
+/// miss.
 pub(super) async fn changes_to_revert(
     app: &App,
     namespace: &NamespacePath,
@@ -51,7 +52,8 @@ pub(super) async fn changes_to_revert(
             let last = view
                 .entry(&request.namespace, &change.key)?
                 .map(|entry| entry.last_version);
-            // The log refuses any other later version by `expectedVersion`. To that, every deletion is version 0.
+            // The state machine rejects later versions through `expectedVersion`, but there every deletion counts as
+            // version 0. Check that case here.
             if change.expected_version == Some(0) && last != published {
                 return Ok(Err((change.key.clone(), last.unwrap_or(0))));
             }
@@ -68,14 +70,14 @@ pub(super) async fn changes_to_revert(
     })
 }
 
-/// What returns a namespace to an earlier time.
+/// The changes that return a namespace to an earlier time.
 pub(super) struct RestorePlan {
     pub(super) changes: Vec<KeyChange>,
-    /// The content revision that they were computed from; none before cluster version 3.
+    /// The content revision that the changes were computed from; `None` before cluster version 3.
     pub(super) revision: Option<u64>,
 }
 
-/// The changes that give the keys of `namespace` the values that they had at `time`.
+/// Returns the changes that give the keys of `namespace` the values that they had at `time`.
 pub(super) async fn plan_restore(
     app: &App,
     namespace: &NamespacePath,
@@ -97,7 +99,7 @@ pub(super) async fn plan_restore(
     }
 }
 
-/// None if the audit log after `time` is too long to read.
+/// Scans the audit log back to `time`. Returns `None` if it has too many events since then.
 fn changes_since(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
@@ -110,7 +112,7 @@ fn changes_since(
         limit: 1,
         walk: limits::RESTORE_WALK.value,
     };
-    // The oldest event of each key is seen last, and says what it replaced.
+    // The oldest event of each key is visited last, and records the version that it replaced.
     let mut earlier = BTreeMap::new();
     let scan = view.audit_below(namespace, range, |event: &AuditEvent| {
         if event.time <= time {

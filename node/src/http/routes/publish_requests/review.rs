@@ -1,4 +1,4 @@
-//! What a reviewer needs to know of a request: what it changes, who has agreed, who may.
+//! Builds a request's review details: its diff, who has approved, who may approve, and what it is waiting for.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -26,7 +26,8 @@ use crate::changes::{self, KeyDiff};
 use crate::raft::validate::MayRead;
 use crate::time::now;
 
-/// What a reviewer needs to know of `request` at the moment of `view`. An open one that can alter a view has an `effect`.
+/// Builds the review details of `request` from one snapshot. `effect` is given for open requests that can change a
+/// view.
 pub(super) fn review_view(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -95,7 +96,7 @@ pub(super) fn review_view(
     })
 }
 
-/// The first keys that have changed since the revision that an open request expects.
+/// Returns up to one page of the keys that changed after the revision that an open request expects.
 fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<ConfigKey>, ReadError> {
     let expected = request.spec().and_then(|spec| spec.expected_revision);
     let Some(index) = expected.filter(|_| !request.state.is_final()) else {
@@ -126,7 +127,8 @@ fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> 
     Ok(page.items.into_iter().filter_map(|event| event.resource.key).collect())
 }
 
-/// The freeze of a protected namespace that the request would wait for.
+/// Returns the freeze of a protected namespace that would delay the request, without details if the caller may not read
+/// it.
 fn blocking_freeze(
     request: &PublishRequest,
     effect: &Effect,
@@ -146,8 +148,8 @@ fn blocking_freeze(
     })
 }
 
-/// What it changes of the effective values it was made against; none once one of them is gone. The diff of a change set is that
-/// of the namespace as one object.
+/// Diffs the effective values against the request's base. Returns `None` once retention has dropped one of them. A
+/// change set is diffed as one object with a member per key.
 fn diff_keys(request: &PublishRequest, results: &[KeyDiff<'_>]) -> Option<DiffView> {
     let mut all = DiffView {
         entries: Vec::new(),
@@ -174,7 +176,7 @@ fn diff_keys(request: &PublishRequest, results: &[KeyDiff<'_>]) -> Option<DiffVi
     Some(all)
 }
 
-/// What it changes of the governance in force; none once it is decided.
+/// Diffs the requested governance against the current one. Returns `None` once the request is decided.
 fn diff_governance(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -210,7 +212,7 @@ fn diff_governance(
     Ok(after.map(diff_to))
 }
 
-/// Settings as a value, so that they can be compared like one.
+/// Converts settings to a `ConfigValue`, so that they can be diffed.
 fn to_value(settings: &impl Serialize) -> Option<ConfigValue> {
     let text = serde_json::to_string(settings).ok()?;
     ConfigValue::from_json_text(&text).ok()

@@ -1,4 +1,4 @@
-//! The events of one stream. It is asked for the next one only when the client has room for it.
+//! Produces the server-sent events of one watch. The next event is only produced when the client is ready for it.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -27,27 +27,26 @@ use crate::tasks::watch::{Change, Feed, WatchStart, Watcher, WatcherEvent};
 use crate::time::now;
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
-/// Clients come back after this many milliseconds, and up to as many more: not all at once.
+/// Clients reconnect after this many milliseconds plus up to as much jitter, so that they do not all return at once.
 const RETRY_MS: u64 = 1_000;
 
-/// Who watches.
+/// The recipient of a stream, who determines which events it may carry.
 pub(super) enum Viewer {
-    /// Somebody who has logged in.
+    /// An API client.
     Client(ClientSession),
-    /// The operator, which sees what happens anywhere and who does it, and never a value.
+    /// The operator, which sees every event and its actor, but never a value.
     Operator,
 }
 
-/// Asked again and again: rights and credentials end while a stream goes on.
+/// A client's credential, checked repeatedly because credentials and roles can expire while the stream is open.
 pub(super) struct ClientSession {
     authenticator: Arc<Authenticator>,
-    /// None of a caller without one, where such may read.
+    /// `None` for an anonymous caller.
     credential: Option<Credential>,
     caller: Arc<AuthenticatedCaller>,
 }
 
 impl Viewer {
-    /// The caller of `call`.
     pub(super) fn for_request(app: &App, ctx: &RequestContext) -> Result<Self, Problem> {
         let (caller, credential) = match &ctx.caller {
             Caller::Known(caller, credential) => (caller, Some(credential.clone())),
@@ -80,7 +79,7 @@ impl Viewer {
 }
 
 impl ClientSession {
-    /// Looks whether the credential is still accepted, and whose it is.
+    /// Checks that the credential is still valid, and refreshes the caller's identity.
     async fn authenticate(&mut self) -> Result<(), ClosedReason> {
         let caller = match &self.credential {
             Some(credential) => self.authenticator.authenticate(credential).await,
@@ -91,7 +90,7 @@ impl ClientSession {
                 self.caller = caller;
                 Ok(())
             }
-            // That its issuer cannot be asked ends nobody before their time.
+            // An unreachable issuer does not end the stream before the token expires.
             Err(LoginError::Token(TokenError::KeysUnavailable { .. })) if !self.is_expired() => Ok(()),
             Err(_) => Err(ClosedReason::Unauthorized),
         }
@@ -107,15 +106,15 @@ impl ClientSession {
     }
 }
 
-/// One stream.
+/// The state of one open watch stream.
 pub(super) struct EventStream {
     watcher: Watcher,
     viewer: Viewer,
-    /// Whether values go out.
+    /// Whether events include values.
     with_values: bool,
-    /// What is said first.
+    /// The first frame, until it has been sent.
     opening: Option<Bytes>,
-    /// When the client must hear something, and the credential is looked at again.
+    /// When the next heartbeat and credential check are due.
     heartbeat_at: Instant,
     ended: bool,
 }
@@ -132,16 +131,15 @@ impl EventStream {
         }
     }
 
-    /// As the body of an answer.
     pub(super) fn into_body(self) -> Body {
-        // Boxed: what waits for the next frame would have room for it twice.
+        // Boxed, or the `unfold` future would reserve space for the stream twice.
         Body::from_stream(stream::unfold(Box::new(self), |mut stream| async move {
             let frame = stream.next().await?;
             Some((Ok::<_, Infallible>(frame), stream))
         }))
     }
 
-    /// The next bytes; none after the end.
+    /// Returns the next frame, or `None` once the stream is closed.
     async fn next(&mut self) -> Option<Bytes> {
         if self.ended {
             return None;
@@ -167,7 +165,7 @@ impl EventStream {
             };
             let Some(step) = step else {
                 self.heartbeat_at = next_heartbeat();
-                // Seldom, so it takes room only while it lasts.
+                // Boxed, because this large future is rarely needed.
                 Box::pin(self.viewer.authenticate()).await?;
                 self.check_access()?;
                 return Ok(HEARTBEAT);
@@ -195,7 +193,7 @@ impl EventStream {
         }
     }
 
-    /// The event of `change`, followed by the end of its change set if it is the last value.
+    /// Encodes `change`, followed by the end marker of its change set if it is the set's last value.
     fn encode_change(&self, change: &Change) -> Result<Bytes, ClosedReason> {
         match &change.end_of_set {
             None => self.encode_event(change),
@@ -224,10 +222,10 @@ fn next_heartbeat() -> Instant {
     Instant::now() + limits::HEARTBEAT.duration()
 }
 
-/// When to come back, and where the stream begins.
+/// Builds the first frame: the reconnect delay, and a `ready` or `reset` event with the start position.
 fn opening_frame(start: WatchStart) -> Bytes {
     static STREAMS: AtomicU64 = AtomicU64::new(0);
-    // Any number spreads clients that is coprime to what it is taken modulo.
+    // Any multiplier that is coprime to `RETRY_MS` spreads clients evenly.
     let spread = STREAMS.fetch_add(1, Ordering::Relaxed).wrapping_mul(617) % RETRY_MS;
     let mut text = format!("retry: {}\n", RETRY_MS + spread).into_bytes();
     match start {

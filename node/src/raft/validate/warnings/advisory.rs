@@ -1,4 +1,5 @@
-//! Warnings about what a change means elsewhere or later. They inform reviewers, and `workflow.warnings: deny` ignores them.
+//! Advisory warnings about a change's effect on other namespaces or on a later undo. They only inform reviewers:
+//! `workflow.warnings: deny` ignores them.
 
 use std::time::Instant;
 
@@ -20,7 +21,8 @@ use super::{MayRead, summarise_names};
 use crate::auth::access::{layers, lineage};
 use crate::time::now;
 
-/// The warning that `effect` changes values which would need more than `approvals`, or are frozen, if they were protected.
+/// Warns if `effect` changes inherited values in unprotected namespaces that are frozen or require more than
+/// `approvals` approvals.
 pub(super) fn unprotected_descendant_warning(
     state: &SnapshotView<'_>,
     effect: &Effect,
@@ -34,7 +36,7 @@ pub(super) fn unprotected_descendant_warning(
     let bypassed = effect.indirectly_changed();
     let bypassed = bypassed.filter(|view| !is_protected(view.lineage(), &cluster) && is_stricter(view));
     let bypassed: Vec<_> = bypassed.collect();
-    // Before `inherit` is on, the ancestors' keys are not for this namespace's readers.
+    // Until `inherit` is enabled, this namespace's readers must not learn the ancestors' keys.
     let layers = layers(state.namespaces(), effect.own().path());
     let is_visible = |origin: &Origin| layers.contains(&origin.namespace) || may_read(&origin.namespace);
     let is_visible_key =
@@ -69,7 +71,7 @@ fn display_name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> St
 }
 
 impl Validator {
-    /// The advisory warnings about `request`, whose edit of values has `effect`.
+    /// Returns the advisory warnings for `request`, given its `edit` and the resulting `effect`.
     pub(super) fn advisory_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -122,7 +124,7 @@ impl Validator {
         Ok(warnings)
     }
 
-    /// The warnings about a direct write of `edit`: what it means for descendants.
+    /// Returns warnings about the effect of a direct write on descendant namespaces.
     pub(crate) fn write_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -148,7 +150,7 @@ impl Validator {
             .collect())
     }
 
-    /// True if a direct write in `namespace` can have [`Self::write_warnings`]. It reads only memory.
+    /// Whether [`Self::write_warnings`] could return anything for a write to `namespace`. Does no disk I/O.
     pub(crate) fn may_warn_about_write(&self, namespace: &NamespacePath) -> Result<bool, ReadError> {
         self.state.read(|state| {
             let descendants = inheriting_descendants(state, namespace)?;
@@ -162,7 +164,8 @@ impl Validator {
         })
     }
 
-    /// The same key below a final one is refused. Another spelling is a key of its own, except to Spring.
+    /// Warns about keys that spell the same Spring property as an ancestor's final key. Setting the identical key is
+    /// rejected elsewhere; a different spelling is a distinct key to every client but Spring.
     fn final_key_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -182,12 +185,13 @@ impl Validator {
     }
 }
 
-/// The warning that `autoUndo` promises more than the namespace's rollouts and watch can do. Secrets are not projected.
+/// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
+/// watched. Rollouts cannot trigger it for secrets, which are not projected.
 fn ineffective_auto_undo(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
     let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
     let (key, namespace) = (request.effective_changes().next()?.key, effect.own().lineage().first()?);
     let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
-    // The operator enforces them only while an object manages the namespace.
+    // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
     let has_watch = is_managed && safeguards.watch.is_some();
@@ -226,7 +230,7 @@ fn overridden_by_final_warning(key: &ConfigKey, ancestor: &NamespacePath) -> War
     Warning::new(Warning::OVERRIDDEN_BY_FINAL, key, message)
 }
 
-/// The key of `request` that the JSON pointer of a violation leads into.
+/// Returns the key of `request` that a schema violation's JSON pointer refers to.
 fn key_for_pointer<'r>(request: &'r PublishRequest, pointer: &str) -> Option<&'r ConfigKey> {
     let mut keys = request.changes().map(|change| change.key);
     keys.find(|key| {

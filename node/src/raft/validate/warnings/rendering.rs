@@ -1,6 +1,7 @@
-//! The keys that a projection or the dotenv view would leave out after a change, in its namespace and in those that inherit it.
+//! Warns about keys that a projection or the dotenv view could not render after a change, in the changed namespace or
+//! in descendants that inherit from it.
 //!
-//! Only what the change brings about counts: a key whose name is a problem already can still be updated.
+//! Only new problems are reported, so updating a key whose name is already invalid raises no warning.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -17,7 +18,7 @@ use confman_store::{ReadError, SnapshotView};
 
 use super::{MayRead, WrittenValue, summarise_names};
 
-/// How a projection names its keys; none if it can render every key.
+/// Returns the key naming rules of a projection format, or `None` if the format can render any key.
 pub fn layout(format: ProjectionFormat) -> Option<Layout> {
     match format {
         ProjectionFormat::Keys => Some(Layout::Files),
@@ -28,28 +29,28 @@ pub fn layout(format: ProjectionFormat) -> Option<Layout> {
     }
 }
 
-/// One way in which a namespace is read.
+/// One rendered form of a namespace: a projection or the dotenv view.
 struct Output<'a> {
     view: &'a ViewEffect,
-    /// None for the dotenv view over HTTP, which every namespace has.
+    /// `None` for the HTTP dotenv view, which every namespace has.
     projection: Option<ProjectionFormat>,
     layout: Layout,
-    /// The namespaces whose keys it has, nearest first.
+    /// The namespaces that contribute keys, nearest first.
     layers: &'a [NamespacePath],
-    /// The first of those, below the namespace of the change.
+    /// The leading `layers` that are descendants of the changed namespace.
     descendant_layers: &'a [NamespacePath],
     is_readable: bool,
 }
 
 impl Output<'_> {
-    /// True if it gets the new value of `put`.
+    /// Whether the new value of `put` appears in this output.
     fn receives_value(&self, put: &WrittenValue<'_>) -> bool {
         let after = self.view.key(put.key).and_then(KeyEffect::after);
         !(put.is_hidden && self.projection.is_some())
             && (self.descendant_layers.is_empty() || after.is_some_and(Origin::is_new))
     }
 
-    /// True if it does not have the key of `put` yet.
+    /// Whether the key of `put` was absent from this output before the change.
     fn lacks_key(&self, put: &WrittenValue<'_>) -> bool {
         let before = self.view.key(put.key).and_then(KeyEffect::before);
         !before.is_some_and(|origin| self.layers.contains(&origin.namespace))
@@ -65,19 +66,19 @@ impl Output<'_> {
     }
 }
 
-/// The search for what one change makes unrenderable.
+/// Collects the rendering problems that one change introduces.
 struct RenderCheck<'a, 'v> {
     view: &'a SnapshotView<'v>,
     namespace: &'a NamespacePath,
     puts: &'a [WrittenValue<'a>],
     deleted: &'a [&'a ConfigKey],
-    /// The puts of keys that the namespace does not have yet, by their [`alphanumeric_chars`].
+    /// Puts that create a key, grouped by the key's `alphanumeric_chars`.
     added: BTreeMap<String, Vec<&'a WrittenValue<'a>>>,
-    /// For each namespace, its keys with the same letters as an added one.
+    /// Per namespace, the existing keys whose `alphanumeric_chars` match those of an added key.
     similar: BTreeMap<NamespacePath, Vec<ConfigKey>>,
-    /// For each layout, the values that it cannot hold and the added keys that it has no name for.
+    /// Per layout, the values and added key names that it cannot represent.
     invalid: BTreeMap<Layout, Vec<(&'a WrittenValue<'a>, RenderError)>>,
-    /// For each changed key and problem, the outputs that have it.
+    /// The affected outputs for each changed key and problem.
     problems: BTreeMap<(&'a ConfigKey, String), Vec<String>>,
 }
 
@@ -132,7 +133,8 @@ pub(super) fn warnings(
         .collect())
 }
 
-/// The projections that the labels of `namespace` list, and its dotenv view; each with whether it has inherited keys.
+/// Returns the projections listed in the labels of `namespace`, plus its dotenv view. The flag is true if the output
+/// includes inherited keys.
 fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
     let projections = [false, true].into_iter().flat_map(|is_effective| {
         let label = namespace.settings.labels.get(formats_label(is_effective));
@@ -143,12 +145,12 @@ fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<Projecti
     projections.chain([(None, Layout::Dotenv(Dialect::Sh), true)])
 }
 
-/// The ASCII letters and digits of `key`. Keys can only collide if these are the same.
+/// Returns the ASCII letters and digits of `key`. Two keys can collide only if these are equal.
 fn alphanumeric_chars(key: &ConfigKey) -> String {
     key.as_str().replace(|it: char| !it.is_ascii_alphanumeric(), "")
 }
 
-/// What every key begins with that can collide with `key`.
+/// Returns a prefix shared by every key that can collide with `key`.
 fn collision_prefix(key: &ConfigKey) -> &str {
     let start = key.as_str().split(|it: char| !it.is_ascii_alphanumeric()).next();
     start
@@ -158,7 +160,8 @@ fn collision_prefix(key: &ConfigKey) -> &str {
 
 impl<'a> RenderCheck<'a, '_> {
     fn check(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
-        // The view of the namespace itself says all that those below would, but for collisions with their own keys.
+        // A descendant's dotenv view repeats the changed namespace's problems; only collisions with its own keys are
+        // new.
         let is_repeat = output.projection.is_none() && !output.descendant_layers.is_empty();
         if !is_repeat {
             self.check_invalid(output);
@@ -217,7 +220,7 @@ impl<'a> RenderCheck<'a, '_> {
         }
     }
 
-    /// Checks the added keys against `other`, a key of `layer`.
+    /// Reports added keys that collide with `other`, an existing key of `layer`.
     fn check_against(
         &mut self,
         output: &Output<'_>,
@@ -268,7 +271,7 @@ impl<'a> RenderCheck<'a, '_> {
     }
 }
 
-/// `first` is the older key, or of two new ones the one that sorts first.
+/// Describes a name collision. `first` is the existing key or, if both are new, the one that sorts first.
 fn collision_message(first: &ConfigKey, second: &ConfigKey, name: &str) -> String {
     let (first, second, name) = (first.clone(), second.clone(), name.to_owned());
     let error = RenderError::SameName { first, second, name };

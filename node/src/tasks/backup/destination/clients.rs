@@ -11,7 +11,7 @@ use crate::egress::EgressProxy;
 
 type ClientResult = object_store::Result<Arc<dyn ObjectStore>>;
 
-/// Builds the client for the authority of a backup URL.
+/// Builds a client from the authority (bucket) part of a backup URL.
 pub(super) type BuildClient = fn(&str, Option<&EgressProxy>) -> ClientResult;
 
 pub(super) fn s3(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {

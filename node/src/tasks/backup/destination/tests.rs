@@ -1,4 +1,4 @@
-//! Which places there are, and folders that are not as one would wish.
+//! Tests of destination URL parsing and of directory edge cases.
 
 use super::*;
 

@@ -1,7 +1,7 @@
-//! A message for an incoming webhook of Slack.
+//! Renders a message for a Slack incoming webhook.
 //!
-//! Facts are `plain_text`, in which Slack reads neither mrkdwn nor mentions. The fallback for notifications is escaped as
-//! Slack asks for (`&`, `<`, `>`), which takes the brackets from `<!channel>`, `<@U1>` and links.
+//! Fields are `plain_text`, in which Slack interprets neither mrkdwn nor mentions. The notification fallback escapes
+//! `&`, `<` and `>` as Slack requires, which neutralises `<!channel>`, `<@U1>` and links.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ use super::{CHANGE_LABEL, EventFacts, LINK_TEXT};
 pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let lines = facts.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
-    // A section has at most ten fields, so changes get one of their own.
+    // A section holds at most ten fields, so changes get a separate section.
     let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE_LABEL);
     let fields: Vec<_> = fields
         .iter()
@@ -28,7 +28,7 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     if !changes.is_empty() {
         blocks.push(json!({"type": "section", "text": plain(changes.join("\n"))}));
     }
-    // A link, since a button would need an app that answers interactions.
+    // Use a link, since a button would need a Slack app to handle the interaction.
     let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
     blocks.extend(link.map(|text| json!({"type": "section", "text": text})));
     json!({

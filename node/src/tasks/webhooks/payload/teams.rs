@@ -1,7 +1,7 @@
-//! A message with an Adaptive Card for a workflow of Microsoft Teams ("when a webhook request is received").
+//! Renders an Adaptive Card for a Microsoft Teams workflow ("when a webhook request is received").
 //!
-//! Facts are text runs, in which Teams reads no Markdown. A mention needs an entity in `msteams`, which is never sent;
-//! date functions (`{{DATE(…)}}`) are broken up.
+//! Fields are text runs, in which Teams does not interpret Markdown. Mentions need an `msteams` entity, which is never
+//! sent. Date functions (`{{DATE(…)}}`) are neutralised by inserting spaces.
 
 use serde_json::{Value, json};
 

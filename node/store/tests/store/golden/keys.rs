@@ -1,4 +1,4 @@
-//! The bytes of every kind of key: a row that is looked for under another key is lost, and nothing says so.
+//! Pins the bytes of every kind of key. If a key's encoding changed, existing rows would silently become unreachable.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,10 @@ use confman_store_samples::{key, path, request_id, time};
 
 use super::Golden;
 
-/// The declarations of the prefixes and of the keys without a rest.
+/// The source of `keys.rs`, parsed for its declared prefixes and single-byte keys.
 const DECLARATIONS: &str = include_str!("../../../src/keys.rs");
 
-/// Compares a key of each kind with its file. `CONFMAN_UPDATE_GOLDEN=1` writes those of *new* kinds.
+/// Compares a key of each kind with its golden file. `CONFMAN_UPDATE_GOLDEN=1` writes the files of *new* kinds.
 pub(super) fn check(golden: &mut Golden) {
     let mut seen = BTreeSet::new();
     let mut check = |name: &str, key: &[u8]| {
@@ -40,7 +40,7 @@ pub(super) fn check(golden: &mut Golden) {
     golden.check_file("key-log-format.hex", keys::LOG_FORMAT);
 }
 
-/// The first byte of every key of the state database.
+/// Returns every key prefix declared for the state database.
 fn declared_prefixes() -> BTreeSet<u8> {
     let digits = DECLARATIONS.lines().filter_map(|line| {
         let (_, value) = line.strip_prefix("pub const ")?.split_once("= ")?;

@@ -1,4 +1,4 @@
-//! The steps of a history.
+//! The actions that make up a random history, and the users who perform them.
 
 use serde_json::Value;
 
@@ -21,16 +21,16 @@ pub(super) fn subject(person: Person) -> String {
 
 #[derive(Clone, Debug)]
 pub(super) enum Action {
-    /// A direct write; none deletes.
+    /// A direct write. `None` deletes the key.
     Write(Path, Key, Option<i64>),
-    /// None discards the draft.
+    /// Writes a draft. `None` discards it.
     Draft(Path, Key, Option<i64>),
     RollBack(Path, Key, u64),
     Submit(Submission),
     Approve(String, Person),
     Reject(String),
     Publish(String),
-    /// The scheduler's proposal, which may come at any time.
+    /// The scheduler's proposal to publish, which may arrive at any time.
     PublishDue(String),
     Undo(String),
     SetFinal(Path, Key, bool),
@@ -39,7 +39,7 @@ pub(super) enum Action {
     DeleteNamespace(Path),
 }
 
-/// Who sends the actions that name nobody. Root admins have every role everywhere.
+/// Performs the actions that name no user. Root admins have every role in every namespace.
 pub(super) const DEFAULT_ACTOR: Person = ROOT_ADMINS[0];
 
 #[derive(Clone, Debug)]
@@ -60,12 +60,12 @@ pub(super) enum Edit {
     ToVersion(u64),
 }
 
-/// What a submission was computed from.
+/// The earlier state that a revert or restore was computed from.
 #[derive(Clone, Debug)]
 pub(super) enum Basis {
     None,
-    /// It reverts a request, which published these versions.
+    /// Reverts a request that published these versions.
     Revert(Vec<(Key, u64)>),
-    /// It restores these own values, and was computed at this content revision.
+    /// Restores the namespace's own values to these. The number is the content revision at submission.
     Restore(Vec<(Key, Option<i64>)>, u64),
 }

@@ -1,5 +1,5 @@
-//! Generates one history from a seed, as episodes: a few steps that belong together, such as a submission and its approvals.
-//! Other episodes interrupt them, between two steps and between a command's validation and its apply.
+//! Generates one history from a seed as a series of episodes: related steps, such as a submission and its approvals.
+//! Other episodes may interrupt between two steps, or between a command's validation and its apply.
 
 mod episodes;
 mod settings;
@@ -30,11 +30,11 @@ pub(super) struct Generator {
     now: Seconds,
     state: Rc<State>,
     earlier_states: Vec<Rc<State>>,
-    /// In the order of submission.
+    /// Request IDs in submission order.
     requests: Vec<String>,
-    /// The key that most steps are about for a while, so that they interact.
+    /// The key that most steps currently target, so that they interact.
     key: Key,
-    /// The namespace of the last episode. An interruption often picks it too.
+    /// The namespace of the last episode, which interrupting episodes often reuse.
     path: Path,
     can_interrupt: bool,
     log: String,
@@ -81,7 +81,7 @@ impl Generator {
         std::mem::take(&mut generator.oracle.counts)
     }
 
-    /// Validates and applies one action, and has the oracle check it.
+    /// Validates and applies one action, then checks it with the oracle. Returns `None` if it was rejected.
     fn perform(&mut self, action: &Action) -> Option<Outcome> {
         let command = match self.replica.prepare(action) {
             Ok(command) => command,
@@ -154,7 +154,7 @@ impl Generator {
         None
     }
 
-    /// Lets another episode run now, with a probability in percent.
+    /// Runs another episode now, with a probability of `percent`.
     fn interrupt(&mut self, percent: u32) {
         if self.can_interrupt && self.chance(percent) {
             self.can_interrupt = false;
@@ -172,7 +172,6 @@ impl Generator {
     }
 }
 
-/// The name of an enum's variant.
 fn variant_name(variant: &impl std::fmt::Debug) -> String {
     let text = format!("{variant:?}");
     text.chars().take_while(char::is_ascii_alphabetic).collect()

@@ -1,4 +1,5 @@
-//! The stored namespaces and keys, and what follows from them by the documented rules. It calls none of the product's rules.
+//! A reference model of namespaces, keys and the documented inheritance rules, independent of the product's
+//! implementation.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -26,7 +27,7 @@ pub(super) struct Namespace {
     pub(super) governance: Value,
     pub(super) schema: Option<Value>,
     pub(super) created_at: Seconds,
-    /// Start and end.
+    /// The freeze's start and end time.
     pub(super) freeze: Option<(Seconds, Seconds)>,
     pub(super) max_undo_window: Option<Seconds>,
 }
@@ -89,7 +90,7 @@ impl State {
         above.last().map_or("/", |(above, _)| above)
     }
 
-    /// The part of the ancestry whose values, schemas and roles reach `path`.
+    /// Returns the ancestors, including `path`, whose values, schemas and roles `path` inherits.
     fn sources(&self, path: Path) -> impl Iterator<Item = (Path, &Namespace)> {
         let cut = self.isolated.iter().filter(|cut| is_within(path, cut)).max();
         let top = cut.copied().unwrap_or("/");
@@ -121,7 +122,7 @@ impl State {
         self.effective_value(path, key).map(|effective| effective.value)
     }
 
-    /// What `path` would serve without its own value.
+    /// Returns the effective value that `path` would have without its own.
     pub(super) fn inherited_value(&self, path: Path, key: Key) -> Option<i64> {
         let inherits = path != "/" && !self.isolated.contains(&path);
         inherits.then(|| self.value(self.parent(path), key)).flatten()

@@ -1,5 +1,5 @@
-//! Decides whether a step was allowed, from the states around it and its own record of who approved what. It never asks the
-//! product how many approvals a request has or needs.
+//! The test oracle. Decides whether a step was allowed from the states before and after it and its own record of
+//! approvals. It never relies on the product's approval counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -26,7 +26,7 @@ macro_rules! ensure {
     }};
 }
 
-// After the macro, which it uses.
+// Declared after the macro so that the module can use it.
 mod schemas;
 
 pub(super) struct TrackedRequest {
@@ -52,7 +52,7 @@ pub(super) struct Publication {
     pub(super) after: Rc<State>,
 }
 
-/// An accepted command.
+/// An accepted command, with the states before and after it.
 pub(super) struct Step<'a> {
     pub(super) action: &'a Action,
     pub(super) outcome: &'a Outcome,
@@ -62,7 +62,7 @@ pub(super) struct Step<'a> {
     pub(super) after: &'a Rc<State>,
 }
 
-/// A key of one effective view whose value or origin a step has changed.
+/// A key whose effective value or origin in one namespace was changed by a step.
 #[derive(Debug)]
 struct Difference {
     view: Path,
@@ -80,7 +80,8 @@ impl Difference {
         self.before.map(|effective| effective.value) != self.new_value()
     }
 
-    /// True if the new value is stored below `namespace`, where it was approved by that namespace's rule.
+    /// Whether the new value is stored in a descendant of `namespace`, where it was approved under the descendant's
+    /// rules.
     fn comes_from_below(&self, namespace: Path) -> bool {
         let origin = self.after.map(|effective| effective.origin);
         origin.is_some_and(|origin| origin != namespace && is_within(origin, namespace))
@@ -91,7 +92,7 @@ impl Difference {
     }
 }
 
-/// What entitles a step to change effective values.
+/// The grounds on which a step may change effective values.
 #[derive(Clone, Copy)]
 enum Authority<'a> {
     None,
@@ -244,7 +245,7 @@ pub(super) fn has_state(outcome: &Outcome, state: RequestState) -> bool {
     matches!(outcome, Outcome::Request(request) if request.state == state)
 }
 
-/// The namespaces that exist on both sides of the step. A new one starts with whatever it inherits.
+/// Returns the namespaces that exist before and after the step. New ones are skipped, since they only inherit.
 fn comparable_namespaces<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> + 'a {
     let has_changed = !Rc::ptr_eq(step.before, step.after);
     let exists = move |path: &Path| has_changed && step.before.exists(path) && step.after.exists(path);
@@ -378,7 +379,7 @@ fn check_approvals(state: &State, request: &TrackedRequest, min_approvers: usize
     Ok(())
 }
 
-/// The new value is the one that the request showed from its submission to its last approval.
+/// Checks that the new value is the one that reviewers saw at submission and at every approval.
 fn check_reviewed_result(
     step: &Step<'_>,
     request: &TrackedRequest,
@@ -389,7 +390,7 @@ fn check_reviewed_result(
     let origin = difference.after.filter(|_| difference.comes_from_below(namespace));
     let source = origin.map_or(namespace, |effective| effective.origin);
     for earlier in &request.reviewed_in {
-        // A descendant may have started to inherit since, by a change that was approved by itself.
+        // A descendant may have started inheriting since then, through a separately approved change.
         if difference.comes_from_below(namespace) && !earlier.inherits(source, namespace) {
             continue;
         }
@@ -462,7 +463,7 @@ fn check_undo(
     Ok(())
 }
 
-/// A revert or a restore is published only on top of the state that it was computed from.
+/// Checks that a revert or restore is published only on top of the state that it was computed from.
 fn check_basis(step: &Step<'_>, request: &TrackedRequest) -> CheckResult {
     let RequestContent::Values(submission, _) = &request.subject else {
         return Ok(());

@@ -1,4 +1,4 @@
-//! A real store and the leader's real validation, in process and on the test's clock.
+//! Runs a real store and the leader's validation in process, on a simulated clock.
 
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, channel};
@@ -26,7 +26,7 @@ use super::super::tree::merged;
 use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, Person, ROOT_ADMINS, Submission, subject};
 use super::model::{Entry, KEYS, Key, Namespace, PATHS, Path, Seconds, State};
 
-/// When every history begins.
+/// The time at which every history starts.
 const EPOCH_MILLIS: i64 = 1_900_000_000_000;
 
 pub(super) struct Replica {
@@ -40,7 +40,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// A cluster at version 3: created at it, or upgraded to it.
+    /// Creates a cluster at cluster version 3, either directly or by upgrade.
     pub(super) fn start(workflow: &Value, is_upgraded: bool) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
@@ -86,7 +86,7 @@ impl Replica {
         replica
     }
 
-    /// The command for `action`, as the leader proposes it.
+    /// Builds and validates the command for `action`, as the leader does before proposing it.
     pub(super) fn prepare(&self, action: &Action) -> Result<Command, Rejection> {
         let mut command = serde_json::from_value(self.command(action)).expect("a command");
         match self.validator.prepare(&mut command) {
@@ -119,7 +119,7 @@ impl Replica {
         self.transitions.try_recv().expect("the entry was decided")
     }
 
-    /// Reads the stored rows, without interpreting them.
+    /// Loads the stored rows into the reference model, without applying any product rules.
     pub(super) fn state(&self) -> State {
         let mut state = State {
             protects_by_default: !self.is_upgraded,

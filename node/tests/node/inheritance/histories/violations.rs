@@ -1,4 +1,4 @@
-//! An evaluator for the few JSON Schema keywords that histories use.
+//! A minimal evaluator for the JSON Schema keywords that the random histories use.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ pub(super) enum Violation {
     ImmutableChanged(Key),
 }
 
-/// What `schema` finds in `after` and not in `before`.
+/// Returns the violations of `schema` that `after` has and `before` does not.
 pub(super) fn new_violations(schema: &Value, before: &View, after: &View) -> Vec<Violation> {
     let known = evaluate(schema, before);
     let new = evaluate(schema, after).into_iter().filter(|it| !known.contains(it));

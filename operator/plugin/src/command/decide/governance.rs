@@ -1,4 +1,5 @@
-//! Deciding about looser governance: the same care as for a publish request, in the status of the object that is governed.
+//! `approve` and `reject` for a governance loosening. As with a publish request the review is bound to a digest, but it
+//! is written to the status of the `ConfigNamespace` or `ConfmanCluster`.
 
 use std::ops::ControlFlow;
 
@@ -13,7 +14,7 @@ use crate::output::write;
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
-/// Shows what gets looser, asks, and decides about exactly that.
+/// Shows the loosening, asks for confirmation, and submits a decision on exactly what was shown.
 pub(super) async fn run<K: Governed>(
     connection: &Connection,
     name: &str,
@@ -62,9 +63,9 @@ pub(super) async fn run<K: Governed>(
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
-/// True if the nodes have the latest approval of `person`, under whichever name they count it.
+/// Returns whether the nodes have accepted the user's latest approval, under whichever alias they count it.
 fn is_accepted(pending: &PendingGovernance, reviews: &[Review], user: &KubernetesUser) -> bool {
-    // Operator 0.1 only reports who counts.
+    // Operator 0.1 reports only the approvers' names.
     if pending.accepted_reviews.is_empty() {
         return user.is_among(&pending.approved_by);
     }
@@ -73,7 +74,7 @@ fn is_accepted(pending: &PendingGovernance, reviews: &[Review], user: &Kubernete
     stamp.is_some_and(|stamp| pending.accepted_reviews.get(&user.name) == Some(&stamp.time))
 }
 
-/// What came of the review of `digest` by `person`.
+/// Derives the outcome of the user's review of `digest` from the object's status.
 fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Decision, digest: &str) -> WaitStep {
     let address = object.qualified_name();
     let state = object.governance_state();

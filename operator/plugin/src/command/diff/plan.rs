@@ -1,4 +1,4 @@
-//! `diff -f`: what applying some manifests would request, by a dry run on the nodes.
+//! `diff -f`: computes the publish requests that applying some manifests would create, and dry-runs them on the nodes.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::manifests;
 use crate::nodes::{NodeConnection, collect_pages};
 
-/// What applying one object would do.
+/// The effect of applying one manifest.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ObjectPlan {
@@ -33,7 +33,7 @@ pub(super) struct ObjectPlan {
     pub(super) name: String,
     /// Path of its config namespace.
     pub(super) path: Option<NamespacePath>,
-    /// From the live values; empty if nothing changes.
+    /// Diff against the live values; empty if nothing changes.
     pub(super) diff: String,
     /// A line for each key whose old or new value is inherited.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -42,7 +42,7 @@ pub(super) struct ObjectPlan {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) needs_admin: bool,
     pub(super) impact: Option<ImpactView>,
-    /// Why it would be refused.
+    /// Reasons why the change would be rejected.
     pub(super) errors: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<Warning>,
@@ -57,7 +57,7 @@ pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Obj
     for object in objects.iter().filter(is_planned) {
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let namespace = text(&object["metadata"]["namespace"]).or_else(|| options.namespace.clone());
-        // Opening one may run the kubeconfig's exec plugin.
+        // Connections are reused, because opening one may run the kubeconfig's exec plugin.
         let connection = match connections.entry(namespace.clone()) {
             Entry::Occupied(open) => open.into_mut(),
             Entry::Vacant(new) => new.insert(Connection::open(&Options {
@@ -88,7 +88,8 @@ async fn get_stored<K: Object>(connection: &Connection, name: &str) -> Result<Op
     found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
 }
 
-/// Parses an object. A field that the API server would refuse as unknown is an error, since its values would be missing here.
+/// Parses a manifest. A spec field that the API server would reject as unknown is an error, because its values would
+/// otherwise be missing from the plan.
 fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
     let typed: K = serde_json::from_value(object.clone()).map_err(|error| error.to_string())?;
     let known = serde_json::to_value(&typed).map_err(|error| error.to_string())?;
@@ -100,7 +101,7 @@ fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, St
     }
 }
 
-/// The request that applying `object` stands for, if any, or what is wrong with it.
+/// Returns the request that applying `object` would create, if any. The inner error is a problem with the manifest.
 async fn resulting_request(
     connection: &Connection,
     object: &Value,
@@ -213,7 +214,8 @@ async fn dry_run(
     Ok(())
 }
 
-/// The dry run; none if nothing is left to ask. Unlike a request over HTTP, an object may delete a key that is gone.
+/// Dry-runs the change set, or returns `None` if no change is left. Deletions of missing keys are dropped first: an
+/// object may contain them, but an HTTP request may not.
 async fn plan_on_nodes(
     nodes: &NodeConnection,
     path: NamespacePath,
@@ -249,7 +251,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     let sensitive: BTreeSet<_> = sensitive_in_set
         .chain(request.key.iter().filter(|_| request.sensitive))
         .collect();
-    // Nodes take such a value over HTTP, but not from an object.
+    // The nodes accept a sensitive value over HTTP, but not from a Kubernetes object.
     for KeyChange { key, value, .. } in spec.changes() {
         if sensitive.contains(&key) && value.is_some_and(|value| value.value_type() != ValueType::SecretRef) {
             planned.errors.push(format!(
@@ -284,7 +286,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.impact = request.review.and_then(|review| review.impact);
 }
 
-/// What is wrong with the change itself; none if the caller or the cluster is the problem.
+/// Returns the errors in the change itself, or `None` if the problem lies with the caller or the cluster.
 fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
     let problem = error
         .problem()

@@ -1,4 +1,4 @@
-//! A plan as text for a terminal, or as Markdown for a pull request.
+//! Renders the plans of `diff -f` as text for a terminal, or as Markdown for a pull request.
 
 use super::plan::ObjectPlan;
 use crate::difference::impact_text;
@@ -7,7 +7,7 @@ use crate::table::{BAD, BOLD};
 use crate::text::sanitize;
 use crate::warnings;
 
-/// Characters of all code blocks together: a comment on GitHub holds 65536.
+/// Character budget shared by all code blocks. A GitHub comment is limited to 65536 characters.
 const MAX_MARKDOWN_CHARS: usize = 50_000;
 
 impl ObjectPlan {
@@ -79,14 +79,14 @@ fn longest_backtick_run(text: &str) -> usize {
     runs.map(str::len).max().unwrap_or_default()
 }
 
-/// Inline code that its content cannot end.
+/// Wraps `text` in a Markdown code span that its content cannot break out of.
 pub(super) fn code_span(text: &str) -> String {
     let (text, longest) = (sanitize(text).replace('\n', " "), longest_backtick_run(text));
     let (fence, space) = ("`".repeat(longest + 1), if longest > 0 { " " } else { "" });
     format!("{fence}{space}{text}{space}{fence}")
 }
 
-/// A code block that its content cannot end.
+/// Wraps `content` in a code block that it cannot break out of, truncated to the remaining `budget`. `None` if empty.
 fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<String> {
     let content = Some(sanitize(content.trim_end())).filter(|content| !content.is_empty())?;
     let shown: String = content.chars().take(*budget).collect();

@@ -1,4 +1,4 @@
-//! Reading and deciding about requests on the nodes.
+//! Direct mode for `review`, `approve`, `reject`, `publish`, `withdraw` and `undo`: uses the nodes' HTTP API.
 
 use std::collections::BTreeSet;
 
@@ -22,13 +22,13 @@ use crate::table::Table;
 use crate::text::{excerpt, sanitize};
 use crate::warnings;
 
-/// A decision as the command line gives it.
+/// A decision and its options, collected from the command line.
 pub(in crate::command) struct DecisionInput<'a> {
     pub(in crate::command) decision: Decision,
     pub(in crate::command) name: Option<&'a str>,
-    /// The digest that the caller has read.
+    /// The digest that the caller has reviewed (`--digest`).
     pub(in crate::command) digest: Option<&'a str>,
-    /// Whether to show the request and ask.
+    /// Whether to show the request and prompt for confirmation.
     pub(in crate::command) prompt: bool,
     pub(in crate::command) options: &'a CommentArgs,
 }
@@ -44,7 +44,7 @@ pub(super) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<Pu
     })
 }
 
-/// The open requests that match `filter`, oldest first.
+/// Lists the open requests that match `filter`, oldest first.
 async fn list_open(nodes: &NodeConnection, mut filter: RequestFilter) -> Result<Vec<PublishRequestItem>, Failure> {
     let mut items = Vec::new();
     for state in [RequestState::PendingReview, RequestState::Approved] {
@@ -56,7 +56,7 @@ async fn list_open(nodes: &NodeConnection, mut filter: RequestFilter) -> Result<
     Ok(items)
 }
 
-/// Shows the request `name`, or lists those that wait for the caller or for `anyone`.
+/// Shows request `name`. Without a name, lists the requests that await the caller, or all open ones if `all_open`.
 pub(in crate::command) async fn show(options: &Options, name: Option<&str>, all_open: bool) -> Result<(), Failure> {
     let nodes = NodeConnection::direct(options)?;
     if let Some(name) = name {
@@ -111,7 +111,7 @@ fn comma_separated(items: impl IntoIterator<Item = impl ToString>) -> String {
     items.join(", ")
 }
 
-/// Everything that a reviewer should read, the change last: for an undo, what is restored.
+/// Renders a request for a reviewer, with the diff last. For an undo, the diff shows what would be restored.
 fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String {
     let subject = match (&request.key, request.changes.len()) {
         (Some(key), _) => request.namespace.join(key),
@@ -169,7 +169,7 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
     )
 }
 
-/// Why its `publishAt` or a freeze holds a request back.
+/// Returns the message that explains why `publishAt` or a freeze delays publication.
 fn hold_reason(request: &PublishRequestView) -> Option<&str> {
     Some(&request.review.as_ref()?.waiting.as_ref()?.message)
 }
@@ -179,7 +179,7 @@ fn undo_summary(request: &PublishRequestView) -> Option<String> {
     Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
-/// `0 of 1; user:bob can approve`, with `unit` after the count.
+/// Formats approvals as `0 of 1; user:bob can approve`, with `unit` after the count.
 fn format_approvals(request: &PublishRequestView, unit: &str) -> String {
     let Some(review) = &request.review else {
         return format!("{} of {}{unit}", request.approvers.len(), request.required_approvals);
@@ -199,7 +199,7 @@ fn format_approvals(request: &PublishRequestView, unit: &str) -> String {
     )
 }
 
-/// Where a request stands, in one line.
+/// Summarizes the state of a request in one line.
 pub(super) fn status_line(request: &PublishRequestView) -> String {
     let id = &request.id;
     let undo = request
@@ -229,7 +229,8 @@ pub(super) fn status_line(request: &PublishRequestView) -> String {
     }
 }
 
-/// Prints where a request stands. It fails if the request has ended unpublished or undone, unless that was the caller's `decision`.
+/// Prints the status line. Fails if the request ended unpublished or was undone, unless the caller's `decision` caused
+/// that.
 pub(super) fn print_outcome(
     options: &Options,
     request: &PublishRequestView,
@@ -243,7 +244,7 @@ pub(super) fn print_outcome(
     options.output.print(request, || sanitize(&status_line(request)) + "\n")
 }
 
-/// Shows the request, asks, and sends the digest of exactly what was shown.
+/// Shows the request, asks for confirmation, and sends the decision with the digest of exactly what was shown.
 pub(in crate::command) async fn decide(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
     let (nodes, decision) = (NodeConnection::direct(options)?, input.decision);
     let name = match input.name {
@@ -257,7 +258,7 @@ pub(in crate::command) async fn decide(options: &Options, input: DecisionInput<'
     let digest = request.digest.to_string();
     check_reviewed_digest(input.digest, &name, &digest)?;
     if decision == Decision::Undo {
-        // Says why before it asks; without a window the nodes do, afterwards.
+        // Report a known rejection before prompting. Without an undo window, the nodes report it after the prompt.
         let refusals = request.review.as_ref().and_then(|review| review.refusals.as_ref());
         if let Some(rejection) = refusals.and_then(|refusals| refusals.undo.as_ref()) {
             return Err(FailureKind::Rejected.with_message(format!("{name}: {}", rejection.message)));
@@ -295,13 +296,13 @@ pub(in crate::command) async fn decide(options: &Options, input: DecisionInput<'
     let what = format!("{} {name}", decision.name().to_lowercase());
     let mut decided = decided.map_err(|error| nodes.to_failure(&what, &error))?;
     if !decided.state.is_final() {
-        // Only a read tells what it waits for.
+        // Only a read returns what the request still waits for.
         decided = get_request(&nodes, &name).await.unwrap_or(decided);
     }
     print_outcome(options, &decided, Some(decision))
 }
 
-/// The only request that `decision` can be about.
+/// Returns the ID of the only open request that `decision` can apply to.
 async fn only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     let mut filter = RequestFilter::default();
     let what = if decision == Decision::Withdraw {

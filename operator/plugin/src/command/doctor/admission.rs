@@ -1,4 +1,5 @@
-//! Checks admission with dry runs, which need no right to read its configuration, and by what the operator reports.
+//! Checks admission through dry runs, which need no permission to read its configuration, and through the operator's
+//! `AdmissionEnforced` condition.
 
 use confman_crds::ConfmanCluster;
 use kube::api::PostParams;
@@ -56,7 +57,7 @@ async fn probe(provider: &Provider) -> Vec<Finding> {
             )];
         }
     }
-    // Only the policy refuses a finalizer.
+    // Only the admission policy denies a finalizer, so this probe tests the policy rather than the webhook.
     object.metadata.finalizers = Some(vec!["confman.io/doctor".to_owned()]);
     let policies = match provider.create(&object, &dry_run).await {
         Err(kube::Error::Api(status)) if status.message.contains("ValidatingAdmissionPolicy") => {

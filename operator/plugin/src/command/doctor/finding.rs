@@ -13,7 +13,7 @@ use crate::text::sanitize;
 #[serde(rename_all = "camelCase")]
 pub(super) enum Status {
     Ok,
-    /// The caller may not look, or it does not apply to them.
+    /// The caller lacks permission for the check, or it does not apply to them.
     Skipped,
     Warning,
     Failed,
@@ -56,7 +56,7 @@ impl Finding {
         Self::new(check, Status::Failed, message)
     }
 
-    /// From a failure, whose lines after the first say what to do.
+    /// Converts a failure to a failed finding. Message lines after the first become the fix.
     pub(super) fn from_failure(check: &'static str, failure: &Failure) -> Self {
         match failure.message.split_once('\n') {
             Some((message, fix)) => Self::failed(check, message).with_fix(fix),
@@ -64,7 +64,7 @@ impl Finding {
         }
     }
 
-    /// From a condition, whose message says what to do.
+    /// Builds a finding from a status condition, whose message already contains the advice.
     pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
         let Condition {
             type_, reason, message, ..
@@ -84,13 +84,12 @@ impl Finding {
     }
 }
 
-/// The condition `type_` of a cluster.
 pub(super) fn find_condition<'c>(cluster: &'c ConfmanCluster, type_: &str) -> Option<&'c Condition> {
     let conditions = &cluster.status.as_ref()?.conditions;
     conditions.iter().find(|condition| condition.type_ == type_)
 }
 
-/// The findings about one subject.
+/// A titled group of findings, such as "RBAC".
 #[derive(Serialize)]
 pub(super) struct Section {
     pub(super) name: &'static str,

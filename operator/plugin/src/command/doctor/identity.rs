@@ -1,4 +1,4 @@
-//! Checks that the nodes know the caller, and the settings that weaken four-eyes approval or logins.
+//! Checks that the nodes authenticate the caller, and flags settings that weaken two-person approval or logins.
 
 use confman_api::whoami::{CredentialKind, WhoamiView};
 use confman_crds::ConfmanCluster;

@@ -1,4 +1,4 @@
-//! Checks that an ancestor cannot change the values of a namespace past its approvals or its freeze.
+//! Checks that a change in an ancestor namespace cannot bypass a namespace's approvals or freeze.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use crate::nodes::{NodeConnection, collect_pages};
 use crate::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "protect-inherited";
-/// Namespaces that get a warning of their own.
+/// Maximum number of namespaces that get an individual warning.
 const MAX_WARNINGS: usize = 10;
 
-/// The namespaces that the caller may read.
+/// The namespaces that the caller may read, with their effective settings.
 type ReadableNamespaces<'a> = BTreeMap<&'a NamespacePath, (&'a NamespaceView, &'a EffectiveSettingsView)>;
 
 pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
@@ -55,7 +55,7 @@ fn findings(namespaces: &[NamespaceView]) -> Vec<Finding> {
     findings
 }
 
-/// The warning for a cluster whose default is off, unless `/` overrides that.
+/// Warns if `protectInherited` is off by cluster default and `/` does not override it.
 fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
     let mut settings = readable.values().map(|(_, effective)| effective);
     settings.find(|it| it.protect_inherited == Some(false) && it.workflow.protect_inherited.is_none())?;
@@ -68,7 +68,7 @@ fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
     Some(Finding::warning("protect-inherited-default", message).with_fix(fix))
 }
 
-/// A warning for each exposed namespace, except those that an ancestor's fix covers.
+/// Warns about each unprotected namespace, except those covered by the fix for an ancestor.
 fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
     let (mut paths, mut findings) = (Vec::<&NamespacePath>::new(), Vec::new());
     for (path, (view, effective)) in readable {
@@ -92,7 +92,7 @@ fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Which of a namespace's rules an ancestor lacks.
+/// Describes a rule (freeze or approval count) that the namespace has and one of its ancestors lacks.
 fn protection_gap(
     view: &NamespaceView,
     effective: &EffectiveSettingsView,
@@ -124,7 +124,7 @@ fn required_approvals(workflow: Workflow) -> u8 {
     }
 }
 
-/// The command or call that turns the protection on and leaves the other rules as they are.
+/// Returns the kubectl command or HTTP request that enables the protection and leaves other rules unchanged.
 fn fix_command(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
     let own = view.settings.governance.workflow;
     // A new workflow would default these two, instead of inheriting them.
@@ -158,7 +158,7 @@ mod tests {
 
     use super::*;
 
-    /// A namespace below `/` that needs `approvals`, with `more` in its effective settings.
+    /// Builds a namespace that inherits from `/` and needs `approvals`. `overrides` patches its effective settings.
     fn namespace(path: &str, approvals: u8, overrides: &Value) -> NamespaceView {
         let workflow = json!({"requireApproval": true, "minApprovers": approvals});
         let ancestors = if path == "/" { json!([]) } else { json!(["/"]) };

@@ -17,7 +17,7 @@ const RESOURCES: [&str; 5] = [
     "confmanlogins",
 ];
 const DEPLOYMENTS: [&str; 2] = ["confman-operator", "confman-admission"];
-/// Conditions that deserve a warning, and the status with which they do.
+/// Condition types and statuses that produce a warning.
 const WARNING_CONDITIONS: [(&str, &str); 5] = [
     ("Paused", "True"),
     ("StampKeyExpires", "True"),
@@ -36,7 +36,7 @@ pub(super) async fn check(connection: &Connection, cluster: &Result<ConfmanClust
     findings
 }
 
-/// By discovery, which every user may read.
+/// Checks the CRDs through API discovery, which every user may read.
 async fn check_crds(connection: &Connection) -> Finding {
     let served = match connection.client.list_api_group_resources("confman.io/v1alpha1").await {
         Ok(list) => list.resources,

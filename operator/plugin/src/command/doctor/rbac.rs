@@ -1,4 +1,4 @@
-//! Asks the API server what the caller may do: what the plugin needs, and what would let them bypass approval.
+//! Checks the caller's RBAC: permissions that the plugin needs, and permissions that would let them bypass approval.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
@@ -12,13 +12,13 @@ use crate::failure::{Failure, kube_failure};
 /// A verb on `RESOURCE[.GROUP][/SUBRESOURCE]`.
 type Permission = (&'static str, &'static str);
 
-/// Something that a user does, and the role that allows it.
+/// A user task, the permissions it needs, and the `ClusterRole` that grants them.
 struct Requirement {
     check: &'static str,
     task: &'static str,
     permissions: &'static [Permission],
     role: &'static str,
-    /// Status without the permissions: not everyone submits or reviews.
+    /// Status to report if a permission is missing. Not everyone needs to submit or review.
     status_if_missing: Status,
 }
 

@@ -1,4 +1,4 @@
-//! The cluster behind the console. A run lasts for hours, so it outlives pods and tokens.
+//! The console's connection to the cluster. `ui` runs for hours, so this reconnects when pods restart or tokens expire.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -42,7 +42,7 @@ impl Backend {
         Rc::clone(&self.nodes.borrow())
     }
 
-    /// The same user in the Kubernetes namespace of an object.
+    /// Returns the Kubernetes connection, scoped to `namespace`.
     pub(super) fn connection_in(&self, namespace: &str) -> Connection {
         Connection {
             namespace: namespace.to_owned(),
@@ -54,8 +54,8 @@ impl Backend {
         self.call(async |client| client.relay(request).await).await
     }
 
-    /// Calls the nodes with linearizable reads, and once more over a new connection if nothing reached them or the login
-    /// has expired.
+    /// Runs `call` against the nodes with linearizable reads. Reconnects and retries once if they were unreachable or
+    /// the login has expired.
     pub(super) async fn call<T>(&self, call: impl AsyncFn(&Client) -> Result<T, ClientError>) -> Result<T, Problem> {
         let attempt = async || call(&self.nodes().client.with_consistency(Consistency::Linearizable)).await;
         let mut result = attempt().await;

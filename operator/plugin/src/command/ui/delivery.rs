@@ -16,7 +16,7 @@ use super::kubernetes::REQUESTS_PATH;
 use super::reply::{self, Reply};
 use crate::delivery;
 
-/// Whether `request` reads one publish request.
+/// Returns whether `request` is a GET of a single publish request.
 pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
     let id = request
         .uri()
@@ -26,7 +26,7 @@ pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
     request.method() == Method::GET && id.is_some_and(|id| !id.contains('/'))
 }
 
-/// The nodes' `answer`, with `delivery` if the request's object has a `Delivered` condition.
+/// Adds a `delivery` field to the nodes' `response` if the request's object has a `Delivered` condition.
 pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Result<Reply, Problem> {
     if response.status() != StatusCode::OK {
         return Ok(response);
@@ -40,7 +40,8 @@ pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Resul
     })
 }
 
-/// The members stay text, so that numbers keep every digit. A request is still shown if its object cannot be read.
+/// Returns the body with `delivery` added. Other fields stay raw JSON, so that numbers keep every digit. On `None`, as
+/// when the object is unreadable, the caller serves the original body.
 async fn with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String, Box<RawValue>>> {
     let view: PublishRequestView = serde_json::from_slice(body).ok()?;
     let named = view.object.filter(|_| view.state.is_final())?;

@@ -12,15 +12,16 @@ use subtle::ConstantTimeEq as _;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 
-/// How long the browser has to open the launch path. Without a browser, it would stay valid for the whole run.
+/// How long the launch path is valid. Without this limit it would stay valid for the whole run if no browser opens it.
 const LAUNCH_TTL: Duration = Duration::from_mins(1);
 
-/// The secrets of one run.
+/// Authenticates the browser with secrets that are generated for each run of `ui`.
 pub(super) struct SessionGuard {
     secret: String,
-    /// The browser is started with this path, since other users can read its arguments. It works once.
+    /// Single-use path that the browser is started with instead of the secret, because other users can read process
+    /// arguments.
     launch_path: String,
-    /// None once the path was used.
+    /// `None` once the launch path has been used.
     launch_deadline: Cell<Option<Instant>>,
 }
 
@@ -47,7 +48,7 @@ impl SessionGuard {
         &self.launch_path
     }
 
-    /// The link, the first time that `path` is the launch path, unless that has expired.
+    /// Returns the console link if `path` is the launch path, unused and not expired.
     pub(super) fn redeem_launch_path(&self, path: &str, now: Instant) -> Option<String> {
         if !constant_time_eq(path, &self.launch_path) {
             return None;
@@ -73,7 +74,7 @@ impl SessionGuard {
     }
 }
 
-/// Refuses a request that another site sent, or that reached the loopback under another name.
+/// Rejects cross-origin requests, and requests whose `Host` is not a loopback name.
 pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Problem> {
     let reject =
         |field| Problem::new(ProblemType::Forbidden, "only the console itself may call this server").field(field);

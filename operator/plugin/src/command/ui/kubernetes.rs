@@ -1,4 +1,5 @@
-//! The console's calls that go to the API server, as the plugin's own commands do, and not to a node.
+//! Console requests that are served through the Kubernetes API server, like the plugin's own commands, instead of being
+//! relayed to a node.
 
 use bytes::Bytes;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
@@ -26,7 +27,7 @@ use crate::value::RequestArgs;
 pub(super) const REQUESTS_PATH: &str = "/api/v1/publish-requests";
 const ROLLBACK_PATH: &str = "/api/v1/rollback";
 
-/// Submits or decides through Kubernetes; none if `request` is one for the nodes.
+/// Handles a submission or review through Kubernetes. Returns `None` if `request` should be relayed to the nodes.
 pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) -> Result<Option<Reply>, Problem> {
     let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
     if request.method() != Method::POST || query.split('&').any(|parameter| parameter == "dryRun=true") {
@@ -81,7 +82,7 @@ fn parse_decision_path(path: &str) -> Option<(RequestId, Decision)> {
     Some((RequestId::parse(id).ok()?, decision))
 }
 
-/// The `ConfigNamespace` that manages `path`, and whether the namespace takes requests from Kubernetes.
+/// Returns the `ConfigNamespace` that manages `path`, and whether the namespace accepts requests from Kubernetes.
 async fn find_claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim, bool)>, Problem> {
     let found = backend.call(async |client| client.namespace(path).await).await?;
     Ok(found.and_then(|view| {
@@ -124,7 +125,7 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
     get_request(backend, &id).await.map(Some)
 }
 
-/// One entry of `spec.changes`. JSON goes as text, which the API server does not alter.
+/// Builds one entry of `spec.changes`. JSON values are sent as text, which the API server does not alter.
 fn to_spec_change(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<Value, Problem> {
     let planned = plan.changes.iter().find(|planned| planned.key == change.key);
     let is_secret = planned.map_or(plan.sensitive, |planned| planned.sensitive);
@@ -175,14 +176,14 @@ async fn decide(
     }
 }
 
-/// The Kubernetes namespace of the object that takes the reviews of `request`, and the name that commands give it.
+/// Returns the Kubernetes namespace and command-line name of the object that receives the reviews of `request`.
 async fn review_target(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
     if let Some(object) = &request.object {
         let found = backend
             .connection_in(&object.kubernetes_namespace)
             .get_request(&object.name)
             .await;
-        // An object made again under that name is another request, and can have the same digest.
+        // An object recreated under the same name is a different request, but can have the same digest.
         if found.map_err(failure_to_problem)?.uid().as_deref() != Some(request.id.as_str()) {
             let detail = format!("{} was deleted, and another request has its name now", object.name);
             return Err(Problem::new(ProblemType::Conflict, detail));
@@ -214,7 +215,7 @@ async fn review_target(backend: &Backend, request: &PublishRequestView) -> Resul
     }
 }
 
-/// The object in whose status the governance change `id` must be waiting.
+/// Like `review_target` for a governance change. Fails unless change `id` is pending in the status of object `name`.
 async fn governance_target<K: Governed>(
     backend: &Backend,
     namespace: &str,
@@ -240,7 +241,7 @@ async fn governance_target<K: Governed>(
     Ok((namespace.to_owned(), object.qualified_name()))
 }
 
-/// The `ConfigSet` objects of the config namespace in the query, with their keys.
+/// Lists the `ConfigSet` objects of the config namespace in the query string, with their keys.
 pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, Problem> {
     let given = uri.query().and_then(|query| query.strip_prefix("namespace="));
     let path = target::namespace(&given.unwrap_or_default().replace("%2F", "/"))?;

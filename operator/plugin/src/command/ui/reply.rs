@@ -1,4 +1,4 @@
-//! Responses in the form that nodes give them.
+//! Builds JSON and problem responses for the console, in the same format as the nodes.
 
 use confman_api::client::{ClientError, RelayBody};
 use confman_api::problem::{Problem, ProblemType};
@@ -46,7 +46,7 @@ pub(super) fn failure_to_problem(Failure { kind, message }: Failure) -> Problem 
 
 pub(super) fn client_error_to_problem(error: &ClientError) -> Problem {
     match error {
-        // To the console, 401 means that its link is out of date.
+        // The console takes a 401 to mean that its link is out of date, so return 403 instead.
         ClientError::Problem(problem) if problem.status == 401 => Problem::new(
             ProblemType::Forbidden,
             format!("the nodes refuse your login: {}", problem.detail),

@@ -1,4 +1,4 @@
-//! Does one thing in a cluster that works, and tells what was done.
+//! Executes one membership, pod or volume operation, and records an Event for it.
 
 use std::fmt::Debug;
 
@@ -18,10 +18,10 @@ use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::runtime::context::{Context, EventSpec};
 
-/// What Kubernetes says of a claim whose storage class expands no volumes.
+/// Part of the API server's error for a claim whose storage class does not allow expansion.
 const NO_EXPANSION_ERROR: &str = "must support resize";
 
-/// Does it. What a node refuses is tried again with the next look, and said until then.
+/// Performs `operation`. A node's error is stored in `result` for the status, and the next reconcile retries.
 pub(crate) async fn execute(
     operation: &Operation,
     observed: &Observed,
@@ -70,7 +70,7 @@ pub(crate) async fn execute(
             {
                 return Ok(());
             }
-            // The claim first: it goes with the pod, and the next pod gets a new one.
+            // Delete the claim first: it is then removed together with the pod, and the next pod gets a new one.
             delete(&claims, claim, None).await?;
             delete(&pods, pod, Some(uid)).await?;
             Some((
@@ -106,7 +106,7 @@ fn ok_or_record_error<T>(response: Result<T, ClientError>, result: &mut Executio
         .ok()
 }
 
-/// Whether the leader does not know `node_id` now: it and the node were asked at once, and it may have joined in between.
+/// Re-checks with the leader that `node_id` is not a member; it may have joined since the statuses were observed.
 async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &OperatorClient) -> bool {
     let leader = Membership::from_observed(observed).and_then(|members| members.leader_url());
     let Some(Ok(leader)) = leader.map(|url| client.for_endpoint(url)) else {
@@ -118,7 +118,7 @@ async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &Op
     leader.status().await.is_ok_and(|status| !may_be_member(&status))
 }
 
-/// Deletes the object `name`, if it still is the one with this UID.
+/// Deletes the object `name`, only if it still has `uid` when that is given.
 async fn delete<K: Clone + DeserializeOwned + Debug>(
     api: &Api<K>,
     name: &str,
@@ -135,7 +135,7 @@ async fn delete<K: Clone + DeserializeOwned + Debug>(
     ignore_already_deleted(api.delete(name, &params).await.map(drop))
 }
 
-/// Asks for a larger volume; what Kubernetes says if it refuses.
+/// Requests `size` for the claim. Returns the API server's message if it denies the expansion.
 async fn expand_claim(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Result<Option<String>, Error> {
     let patch = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
     let params = PatchParams::apply(FIELD_MANAGER);
@@ -146,8 +146,8 @@ async fn expand_claim(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str)
     }
 }
 
-/// Why a volume does not grow, and what to do. Only a new volume helps where the storage class expands none; a quota or a missing
-/// right is in its way too.
+/// Explains a denied expansion and the fix. Replacing the volume is advised only if the storage class cannot expand; a
+/// quota or missing permission would block a new volume too.
 fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> String {
     if !denial.contains(NO_EXPANSION_ERROR) {
         return format!("spec.storage.size: Kubernetes refuses to expand the volume; retrying: {denial}");
@@ -175,7 +175,7 @@ fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> S
     )
 }
 
-/// Not there, or another one by now: what was to be deleted is gone.
+/// Treats a delete as successful if the object is missing (404) or was replaced by one with another UID (409).
 pub(crate) fn ignore_already_deleted(deleted: kube::Result<()>) -> Result<(), Error> {
     match deleted {
         Ok(()) => Ok(()),

@@ -1,4 +1,4 @@
-//! The certificate for clients, and the TLS settings that apply until a new one exists.
+//! Observes the serving certificate of the HTTP port, and defers a TLS change until its certificate exists.
 
 use confman_crds::{ConfmanCluster, Tls, TlsMode};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -14,8 +14,8 @@ use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::clients::{CA_ENTRY, CERTIFICATE_ENTRY, KEY_ENTRY};
 use crate::runtime::context::Context;
 
-/// The certificate in effect, and the settings that are deferred. While the certificate of a new `spec.tls` is missing, `cluster` gets
-/// the settings that its pods have, so that every other change can proceed.
+/// Returns the certificate in effect and any deferred TLS settings. While the certificate for a new `spec.tls` is
+/// missing, `cluster` is reset to the TLS settings of its pods, so that all other changes can proceed.
 pub(super) async fn observe(
     cluster: &mut ConfmanCluster,
     set: Option<&StatefulSet>,
@@ -24,7 +24,7 @@ pub(super) async fn observe(
 ) -> Result<(ServingCertificate, Option<(Tls, ServingCertificate)>), Error> {
     let names = ClusterNames::for_cluster(cluster);
     let desired = serving_certificate(cluster.spec.tls.as_ref(), &names, authority, context).await?;
-    // A new cluster never starts with less than its spec asks for.
+    // Never defer for a new cluster: it must not start with weaker TLS than its spec requires.
     if desired.is_usable() || !has_recorded_id(cluster) {
         return Ok((desired, None));
     }
@@ -44,7 +44,7 @@ pub(super) async fn observe(
     Ok((current, deferred.map(|tls| (tls, desired))))
 }
 
-/// The pod template, or one of the pods while the StatefulSet is recreated around them.
+/// Returns the pod template, or the spec of any pod while the `StatefulSet` is being recreated.
 async fn deployed_pod(
     set: Option<&StatefulSet>,
     names: &ClusterNames,
@@ -59,7 +59,7 @@ async fn deployed_pod(
     Ok(listed.items.into_iter().find_map(|pod| pod.spec))
 }
 
-/// Looks for the certificate; `authority` is the Secret with the CA of the cluster.
+/// Looks up the certificate that `tls` asks for. `authority` is the cluster's CA Secret.
 async fn serving_certificate(
     tls: Option<&Tls>,
     names: &ClusterNames,
@@ -99,7 +99,7 @@ fn non_empty_entry(secret: &Secret, entry: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
 }
 
-/// Whether the API server knows the kinds of cert-manager.
+/// Whether cert-manager's `Available` CRD is installed.
 async fn has_cert_manager(context: &Context) -> Result<bool, Error> {
     match context.client.list_api_group_resources(CERT_MANAGER_API_VERSION).await {
         Ok(list) => Ok(list.resources.iter().any(|resource| resource.kind == CERTIFICATE_KIND)),

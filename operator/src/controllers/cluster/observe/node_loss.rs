@@ -11,20 +11,19 @@ use crate::controllers::cluster::model::{NodeLoss, Observed, UNREACHABLE_GRACE_P
 use crate::error::Error;
 use crate::runtime::context::Context;
 
-/// Label of a machine that volumes of one machine name.
+/// The node label by which local volumes are pinned to a host.
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 
-/// What is known of a silent node before it is asked which machines there are.
+/// What an unreachable node's pod and volume reveal, before the Kubernetes nodes have been listed.
 enum Diagnosis {
-    /// Nothing that it would be silent for.
+    /// Nothing suggests that the node is lost.
     NoEvidence,
-    /// This.
     Confirmed(NodeLoss),
-    /// Its volume is on this machine alone.
+    /// The pod is unscheduled and its volume is local to this host, which may no longer exist.
     LocalVolumeOn(String),
 }
 
-/// Looks behind each node that has not answered for a while, in ordinal order.
+/// Returns, by pod ordinal, the loss of each node that has been unreachable beyond the grace period.
 pub(crate) async fn observe(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeLoss>>, Error> {
     let is_overdue =
         |downtime: &Option<Duration>| downtime.is_some_and(|downtime| downtime >= UNREACHABLE_GRACE_PERIOD);
@@ -67,7 +66,7 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
     if let Some(machine) = &pod.kubernetes_node {
         let found = Api::<Node>::all(context.client.clone()).get_opt(machine).await;
         let found = found.map_err(Error::kubernetes("look for the Kubernetes node of a pod"))?;
-        // Of a machine that was removed, Kubernetes removes the pods by itself.
+        // If the Kubernetes node was deleted, Kubernetes removes its pods by itself.
         return Ok(match found {
             Some(node) if !is_ready(&node) => Diagnosis::Confirmed(NodeLoss::HostNotReady(machine.clone())),
             Some(_) | None => Diagnosis::NoEvidence,
@@ -86,7 +85,7 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
         .map_or(Diagnosis::NoEvidence, Diagnosis::LocalVolumeOn))
 }
 
-/// Of the machines that volumes are on alone, those that Kubernetes knows: asked at once for all.
+/// Returns those hosts of local volumes that exist as Kubernetes nodes, using a single list request.
 async fn existing_hosts(diagnoses: &[Diagnosis], context: &Context) -> Result<BTreeSet<String>, Error> {
     let hosts = diagnoses.iter().filter_map(|diagnosis| match diagnosis {
         Diagnosis::LocalVolumeOn(host) => Some(host.as_str()),
@@ -112,7 +111,7 @@ fn is_ready(node: &Node) -> bool {
     ready.any(|condition| condition.status == "True")
 }
 
-/// The machine that a volume is on, if it can only be used there.
+/// Returns the host that `volume` is pinned to, if its node affinity allows exactly one.
 fn pinned_host(volume: &PersistentVolume) -> Option<String> {
     let affinity = volume.spec.as_ref()?.node_affinity.as_ref()?.required.as_ref()?;
     let [

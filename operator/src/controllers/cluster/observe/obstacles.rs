@@ -1,18 +1,17 @@
-//! Why a pod does not run, according to its status.
+//! Extracts from a pod's status why the pod does not run.
 
 use k8s_openapi::api::core::v1::{ContainerStateWaiting, ContainerStatus, Pod};
 use kube::ResourceExt as _;
 
 use crate::controllers::cluster::model::StartupProblem;
 
-/// What containers wait for in every pod that starts.
+/// Waiting reasons that every starting pod goes through.
 const NORMAL_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
-/// What waiting does not help against.
+/// Waiting reasons that never resolve without a user's action.
 const PERMANENT_REASONS: [&str; 3] = ["ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
-/// A container that ended is started again, each time later.
 const CRASH_LOOP_REASON: &str = "CrashLoopBackOff";
 
-/// What Kubernetes says of a pod that has no place, or whose containers wait for more than usual.
+/// Returns the problem if the pod is unschedulable, or a container is crash-looping or waiting for an abnormal reason.
 pub(crate) fn from_pod(pod: &Pod) -> Option<StartupProblem> {
     let status = pod.status.as_ref()?;
     let mut conditions = status.conditions.iter().flatten();
@@ -29,7 +28,7 @@ pub(crate) fn from_pod(pod: &Pod) -> Option<StartupProblem> {
         let state = container.state.as_ref()?;
         match &state.waiting {
             Some(waiting) => waiting_problem(pod, container, waiting),
-            // Between two pauses it runs for a moment.
+            // A crash-looping container runs briefly between backoffs.
             None => (!container.ready && container.restart_count > 1).then(|| crash_loop_problem(pod, container)),
         }
     })

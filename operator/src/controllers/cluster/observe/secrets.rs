@@ -1,4 +1,4 @@
-//! Reads the Secrets that the spec refers to, and the recovery recorded with the CA.
+//! Checks the user-provided Secrets that the spec references, and reads the recovery recorded on the CA Secret.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
@@ -9,7 +9,7 @@ use crate::controllers::cluster::model::{
 };
 use crate::error::Error;
 
-/// Looks for each.
+/// Returns the API key and encryption key Secrets that the spec references but that do not exist.
 pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<MissingSecret>, Error> {
     let api_keys = cluster
         .spec
@@ -38,7 +38,7 @@ pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>
     Ok(missing)
 }
 
-/// What is written down with the CA; none for a cluster that was never lost.
+/// Reads the quorum recovery from the CA Secret's annotations; `None` if the cluster was never recovered.
 pub(crate) fn recorded_recovery(authority: &Secret) -> Option<Recovery> {
     let annotation = |name| authority.annotations().get(name).cloned();
     Some(Recovery {

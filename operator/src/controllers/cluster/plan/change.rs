@@ -1,14 +1,14 @@
-//! What changes in a cluster that works: who is a member, which pods run, how large the volumes are. One node at a time, and
-//! only while the others do well.
+//! Collects the pending changes to a running cluster's membership, pods and volumes. Disruptive changes affect one node
+//! at a time, and only while the others are healthy.
 
 use super::{node_loss, pods, recovery, scaling, volumes};
 use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{Observed, PendingChange};
 
-/// Everything that differs from what the spec wants, the most urgent first.
+/// Returns all pending changes, most urgent first.
 pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
     let members = Membership::from_observed(observed);
-    // A pod that does not run keeps nobody, and may be what everything else waits for.
+    // Replacing a pod that is not running cannot hurt availability, and may unblock everything else.
     let idle = pods::replace_idle_pods(observed);
     let joining = scaling::next_change(observed, members.as_ref());
     let is_stable = idle.is_none() && members.as_ref().is_none_or(Membership::is_stable);

@@ -1,11 +1,11 @@
-//! Nodes that do not come back by themselves: their volume, or the machine that they were on, is gone.
+//! Plans for nodes that cannot come back by themselves, because their volume or their Kubernetes node is gone.
 
 use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{NodeLoss, Observed, Operation, PendingChange, volume_loss_timeout};
 use crate::names::ClusterNames;
 
-/// Gives a node whose volume is lost an empty one, while all others do well: it comes back as a new member, and the leader
-/// lets that take the place of the old one. Without a majority nothing is replaced.
+/// Gives a node with a lost volume an empty one, once all other voters are healthy. It rejoins as a new member, which
+/// the leader swaps for the old one. A lost host is only reported, and nothing is replaced without a quorum.
 pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let members = members?;
     let mut nodes = observed.losses.iter().enumerate();
@@ -32,7 +32,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         NodeLoss::VolumeLost => {}
     }
     let reason = "VolumeLost";
-    // Who has lost its volume too will never catch up: it is next.
+    // Do not wait for a voter that has lost its volume too: it can never catch up, and is replaced next.
     let has_volume = |other: usize| !matches!(observed.losses[other], Some(NodeLoss::VolumeLost));
     let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.is_voter(*other));
     let mut unhealthy = others.filter(|other| !members.is_healthy(*other));

@@ -1,4 +1,4 @@
-//! Which pods run with other settings than the spec has now, and when each may be replaced.
+//! Plans rolling updates: finds the pods that were created from an earlier spec, and decides when each may be replaced.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 
@@ -7,26 +7,26 @@ use crate::controllers::cluster::model::{Observed, ObservedPod, Operation, Pendi
 use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
 use crate::controllers::cluster::resources::settings;
 
-/// Reason of the condition while pods are replaced.
+/// Condition reason while outdated pods are replaced.
 const ROLLING_UPDATE: &str = "RollingUpdate";
 
-/// Whether pods that are made now are of the cluster `id`.
+/// Whether the current pod template has the cluster ID `id`.
 pub(crate) fn template_has_cluster_id(observed: &Observed, id: &str) -> bool {
     let spec = synced_stateful_set(observed).and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
     spec.and_then(cluster_id_from_pod).as_deref() == Some(id)
 }
 
-/// The `StatefulSet`, once its last change holds for new pods.
+/// Returns the `StatefulSet` if its controller has observed the latest generation, so that new pods use its template.
 fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
     let set = observed.stateful_set.as_ref()?;
     let observed_generation = set.status.as_ref().and_then(|status| status.observed_generation);
     (observed_generation >= set.metadata.generation).then_some(set)
 }
 
-/// Pods by ordinal.
+/// Pods paired with their ordinals.
 type Pods<'a> = Vec<(usize, &'a ObservedPod)>;
 
-/// Pods that were made with other settings: those on their way out, and those that stay.
+/// Returns the pods with an outdated settings digest, split into terminating and remaining ones.
 fn outdated_pods(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
     let desired_digest = settings::digest(&observed.cluster.spec);
     let pods = observed.pods.iter().enumerate();
@@ -35,7 +35,7 @@ fn outdated_pods(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
         .partition(|(_, pod)| pod.is_terminating)
 }
 
-/// Whether pods that are made now have the settings of now.
+/// Whether a pod created now would have the current spec's settings.
 fn is_template_current(observed: &Observed) -> bool {
     synced_stateful_set(observed).is_some_and(|set| settings::template_matches_spec(&observed.cluster.spec, set))
 }
@@ -47,7 +47,7 @@ fn replace_operation(observed: &Observed, ordinal: usize, pod: &ObservedPod) -> 
     }
 }
 
-/// Replaces, all at once, outdated pods that nobody would miss: their container does not run, or there is no cluster yet.
+/// Replaces, all at once, the outdated pods that serve nothing: those not running, or all before bootstrap.
 pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
     let is_idle = |pod: &ObservedPod| !pod.is_running || !observed.is_bootstrapped();
     let (_, remaining) = outdated_pods(observed);
@@ -67,7 +67,8 @@ pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
     Some(PendingChange::new(ROLLING_UPDATE, operations, message))
 }
 
-/// Replaces one pod, while every other voter does well: those that are no voters first, the leader last, once another leads.
+/// Replaces one outdated pod, if all other voters are healthy. Non-voters go first, and the leader last, after a
+/// leadership transfer.
 pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let (terminating, outdated) = outdated_pods(observed);
     let all = observed.pods.len();
@@ -83,7 +84,7 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
         ))
     };
     if outdated.is_empty() {
-        // The last one still serves while it stops.
+        // The update is not over until the last old pod, which still serves, has terminated.
         let (last, _) = terminating.first()?;
         return change(Vec::new(), format!("{} stops", observed.nodes[*last].pod));
     }
@@ -105,7 +106,7 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
             usize::MAX - ordinal,
         )
     };
-    // The one that does not do well may be replaced, since every other does.
+    // A single unhealthy voter may itself be replaced, since all others are healthy.
     let candidate = match unhealthy.as_slice() {
         [] => outdated.iter().min_by_key(rank),
         [unhealthy] => outdated.iter().find(|(ordinal, _)| ordinal == unhealthy),

@@ -1,8 +1,8 @@
-//! A majority that is lost for ever. Nothing brings it back, so somebody has to say that a new cluster is to be made of what one
-//! member has left. Then that member's volume becomes the first of the new cluster, and all others begin with empty ones.
+//! Recovery from permanent quorum loss. It can lose writes, so a user must consent with an annotation. The surviving
+//! volume with the longest log then seeds a new cluster, and all other nodes rejoin with empty volumes.
 //!
-//! What was consented to is written to the Secret with the CA, in one step: it outlives everything else, and each look goes on
-//! from there. The new cluster has an id of its own, so that no node of the lost one can mix with it.
+//! The decision is written atomically to the CA Secret, which outlives everything else, and every reconcile resumes
+//! from there. The new cluster has its own ID, so that nodes of the lost one cannot join it.
 
 use confman_api::internal::{MemberStatus, NodeStatus};
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
@@ -17,22 +17,21 @@ use crate::names::{self, ClusterNames};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::EventSpec;
 
-/// Annotation by which somebody consents; its value is the id of the lost cluster.
+/// Annotation by which a user consents to a recovery; its value is the ID of the cluster that lost quorum.
 pub(crate) const CONSENT_ANNOTATION: &str = "confman.io/recover-quorum";
 
-/// Type of the condition that says why nothing is recovered although somebody consented.
+/// Condition type: the consent annotation is set but is being ignored.
 const RECOVERY_REFUSED: &str = "RecoveryRefused";
-/// Its reason where there was nothing to recover.
+/// Condition reason: the cluster had quorum when the annotation was set.
 const NOTHING_LOST: &str = "NothingLost";
 const NOTHING_LEFT: &str = "NothingLeft";
-/// Reason of the condition while it goes on.
+/// Condition reason while a recovery is in progress.
 const RECOVERING: &str = "Recovering";
 
-/// The members as those know them that are left.
+/// The last known voters, and those of them that still respond.
 struct Survivors<'a> {
-    /// Who votes.
     voters: Vec<&'a MemberStatus>,
-    /// Voters that answer, by ordinal.
+    /// The voters that respond, with their pod ordinals.
     reachable: Vec<(usize, &'a NodeStatus)>,
 }
 
@@ -53,7 +52,8 @@ impl<'a> Survivors<'a> {
         self.reachable.len() * 2 > self.voters.len()
     }
 
-    /// The one whose log goes furthest: everything that a majority had is in it, if it is in any.
+    /// Returns the ordinal of the survivor with the most up-to-date log. If any survivor has a committed entry, it
+    /// does.
     fn most_up_to_date(&self) -> Option<usize> {
         let reachable = self.reachable.iter();
         let latest = reachable.max_by_key(|(_, status)| (status.last_log_term, status.last_log_index));
@@ -65,12 +65,12 @@ fn consented_cluster_id(cluster: &ConfmanCluster) -> Option<&String> {
     cluster.annotations().get(CONSENT_ANNOTATION)
 }
 
-/// Begins a recovery that was consented to, while no majority is left.
+/// Returns the step that starts a recovery, if a user has consented and quorum is still lost.
 pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
     if consented_cluster_id(&observed.cluster)? != &observed.id || rejection_condition(observed).is_some() {
         return None;
     }
-    // Who is silent for a moment may lead the others.
+    // A node that is only briefly unreachable may still be leading the others.
     if observed
         .unreachable_for
         .iter()
@@ -89,7 +89,6 @@ pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
     })
 }
 
-/// Tells of a recovery that begins.
 pub(crate) fn started_event(recovery: &Recovery, next: &str) -> EventSpec {
     let Recovery { lost_cluster_id, pod } = recovery;
     EventSpec {
@@ -100,7 +99,7 @@ pub(crate) fn started_event(recovery: &Recovery, next: &str) -> EventSpec {
     }
 }
 
-/// Tells of a consent that counts nothing, when `status` says so for the first time.
+/// Returns an Event if `status` is the first to report this `RecoveryRefused` message.
 pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterStatus) -> Option<EventSpec> {
     let message_in = |status: &ConfmanClusterStatus| {
         let mut conditions = status.conditions.iter();
@@ -118,7 +117,7 @@ pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterS
     })
 }
 
-/// Why a consent counts nothing; none if it counts, has been used, or there is none.
+/// Returns the `RecoveryRefused` condition if the consent is ignored; `None` if it is valid, already used or absent.
 pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> {
     let consented_id = consented_cluster_id(&observed.cluster)?;
     if observed
@@ -136,7 +135,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject("OtherCluster", message);
     }
-    // A consent that was given too early must not count when a majority is away for a moment, months later.
+    // A rejection is sticky: a premature consent must not take effect during a brief outage months later.
     let status = observed.cluster.status.as_ref();
     let was_rejected = |reason: &str| {
         let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
@@ -155,7 +154,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(NOTHING_LOST, message);
     }
-    // Nor for whoever happens to be the first to come back.
+    // Likewise, consent given while all nodes were down must not pick whichever node happens to return first.
     if was_rejected(NOTHING_LEFT) || survivors.is_none() {
         let message = format!(
             "no member with data responded, so the annotation {CONSENT_ANNOTATION} is ignored. Restore a backup into a new \
@@ -166,13 +165,13 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     None
 }
 
-/// What to do about a majority that does not come back by itself; none while there is one, or it may.
+/// Returns the `QuorumLost` stall with instructions if so many voters are permanently lost that quorum cannot return.
 pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     if has_quorum(&observed.node_statuses) {
         return None;
     }
     let survivors = Survivors::from_observed(observed);
-    // Where nobody knows who votes, all do.
+    // If the membership is unknown, assume that every node is a voter.
     let is_missing_voter = |ordinal: usize| {
         let address = &observed.nodes[ordinal].peer_address;
         survivors.as_ref().is_none_or(|survivors| {
@@ -184,7 +183,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
         let pod = &observed.nodes[ordinal].pod;
         match (&observed.losses[ordinal], &observed.node_statuses[ordinal]) {
             (Some(loss), _) => Some(loss.describe(pod)),
-            // It has begun anew, and nobody can let it in.
+            // The node restarted with an empty volume, and cannot rejoin without a quorum.
             (None, Some(status)) if status.cluster_id.is_none() => {
                 Some(format!("{pod} has lost the data on its volume"))
             }
@@ -219,7 +218,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     Some(ClusterPhase::Stalled("QuorumLost", message))
 }
 
-/// The next step while the new cluster does not answer yet: the pod with the volume is replaced by one that recovers it first.
+/// Continues a recovery until the new cluster responds, by recreating the source pod with the `recover` init container.
 pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> Option<ClusterPhase> {
     let Recovery { lost_cluster_id, pod } = observed.recovery.as_ref().filter(|_| !observed.is_bootstrapped())?;
     let ordinal = observed.nodes.iter().position(|node| node.pod == *pod);
@@ -232,7 +231,7 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
         let (pod, uid) = (pod.clone(), source_pod.uid.clone());
         steps.push(Step::Change(Operation::ReplacePod { pod, uid }));
     } else if source_pod.is_some_and(|source_pod| !source_pod.is_running) {
-        // It may fail for its image or its memory, which the spec has put right by now.
+        // The pod may be failing because of an image or memory limit that the spec has since corrected.
         let idle = pods::replace_idle_pods(observed)
             .into_iter()
             .flat_map(|change| change.operations);
@@ -254,7 +253,7 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
     Some(ClusterPhase::Changing(RECOVERING, message))
 }
 
-/// Once the new cluster works, the nodes that still run for the lost one begin anew and join it.
+/// Once the new cluster has a leader, replaces the pods that still run for the lost one, so that they rejoin empty.
 pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingChange> {
     let lost = &observed
         .recovery

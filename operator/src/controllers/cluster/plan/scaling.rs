@@ -1,13 +1,13 @@
-//! The next step towards `spec.replicas` members.
+//! Plans scaling: adds or removes one Raft member at a time until there are `spec.replicas`.
 
 use crate::controllers::cluster::members::{Membership, desired_members};
 use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::names::ClusterNames;
 
-/// Reason of the condition while members come and go.
+/// Condition reason while members are added or removed.
 const SCALING: &str = "Scaling";
 
-/// The next step towards as many members as are wanted; none if they are there.
+/// Returns the next scaling step, or `None` if the membership matches the spec or there is no leader.
 pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let desired = desired_members(observed);
     let members = members?;
@@ -31,7 +31,7 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         .filter(|ordinal| members.member_at(*ordinal).is_none())
         .collect();
     let first = *missing.first()?;
-    // All of them first: a cluster must not stay with an even number because the last one cannot start.
+    // Wait for all new nodes first, or one that cannot start would leave an even number of voters.
     let unreachable = missing
         .iter()
         .filter(|ordinal| observed.node_statuses[**ordinal].is_none());
@@ -60,7 +60,7 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
     change(vec![join], format!("{} joins", node.pod))
 }
 
-/// What removed members still have on their volumes may not come back: their log is not that of the cluster any more.
+/// Returns the operation that discards a removed member's volume, whose log no longer matches the cluster's.
 fn discard_stale_volume(observed: &Observed, ordinal: usize) -> Option<Operation> {
     let status = observed.node_statuses.get(ordinal)?.as_ref()?;
     if status.last_log_index == 0 && status.members.is_empty() {

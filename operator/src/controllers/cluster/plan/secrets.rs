@@ -1,4 +1,4 @@
-//! Conditions for a referenced Secret or certificate that is missing or not in use yet.
+//! Derives the cluster's phase from a referenced Secret or certificate that is missing or not in use yet.
 
 use confman_crds::TlsMode;
 
@@ -7,7 +7,7 @@ use crate::controllers::cluster::resources::pod::ENCRYPTION_KEYS_ENTRY;
 use crate::controllers::cluster::resources::tls::{CERT_MANAGER_API_VERSION, CERTIFICATE_KIND};
 use crate::names::ClusterNames;
 
-/// What does not work for want of a Secret; none if everything does.
+/// Returns the phase if an API key or encryption key Secret is missing, or some nodes have not loaded the latter.
 pub(crate) fn key_secrets_phase(observed: &Observed) -> Option<ClusterPhase> {
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     if let Some(MissingSecret { purpose, name }) = observed.missing_secrets.first() {
@@ -45,14 +45,14 @@ pub(crate) fn key_secrets_phase(observed: &Observed) -> Option<ClusterPhase> {
     Some(ClusterPhase::Changing("EncryptionKeysNotInUse", message))
 }
 
-/// Why there is no certificate yet; none where nothing is missing.
+/// Returns the phase if the serving certificate does not exist yet.
 pub(crate) fn tls_phase(observed: &Observed) -> Option<ClusterPhase> {
     let mode = observed.cluster.spec.tls.as_ref()?.mode;
     let consequence = "Until then no pod is created or replaced, because it could not start";
     certificate_phase(observed, mode, &observed.serving_certificate, consequence)
 }
 
-/// Why a new `spec.tls` is not in effect yet; none if it is.
+/// Returns the phase if a change of `spec.tls` is waiting for its certificate.
 pub(crate) fn deferred_tls_phase(observed: &Observed) -> Option<ClusterPhase> {
     let (tls, certificate) = observed.deferred_tls.as_ref()?;
     let consequence = "Until then the pods keep their previous TLS settings; other changes are applied";

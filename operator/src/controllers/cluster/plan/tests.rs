@@ -1,4 +1,4 @@
-//! Each situation of a cluster, and what is done about it.
+//! Tests of the planner's steps and phases, and of the resources that it applies.
 
 use std::sync::LazyLock;
 
@@ -28,7 +28,7 @@ static INPUTS: LazyLock<ResourceInputs<'_>> = LazyLock::new(|| ResourceInputs {
     recovery_source: None,
 });
 
-/// Three nodes that are starting, and everything else as it should be.
+/// Returns a cluster whose Secrets are in place and whose three nodes are still starting.
 pub(crate) fn starting_cluster() -> Observed {
     let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
         "metadata": {"name": "demo", "namespace": "apps", "uid": "cluster-1"},
@@ -88,7 +88,7 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
     }
 }
 
-/// Names of the steps, and the standing.
+/// Formats the planned steps and the phase on one line.
 fn describe_plan(observed: &Observed) -> String {
     let plan = plan(observed);
     let name = |step: &Step| match step {
@@ -126,7 +126,7 @@ fn eks_cluster_without_preset_is_not_bootstrapped() {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table")]
+#[expect(clippy::too_many_lines, reason = "a table of test cases")]
 fn plan_steps_match_snapshot_for_each_state() {
     let empty = Observed {
         ca_secret: SecretState::Missing,
@@ -153,7 +153,7 @@ fn plan_steps_match_snapshot_for_each_state() {
         node_statuses: vec![Some(node_status(None, None)); 3],
         ..starting_cluster()
     };
-    // The status was not written before the operator ended: the nodes know.
+    // The operator stopped before writing the status, so only the nodes know of the bootstrap.
     let unrecorded = Observed {
         node_statuses: vec![Some(node_status(Some("1"), Some("cluster-1"))); 3],
         stamp_key: None,
@@ -367,7 +367,7 @@ fn volumes_grow_during_restore() {
     assert_eq!(plan.steps.last(), Some(&Step::Change(grow)));
 }
 
-/// The cluster of [`observed`] with these fields in its spec, and its objects of `kind`.
+/// Returns the default test cluster with `fields` set in its spec, and its resources of `kind`.
 fn objects_with(fields: &Value, kind: &str) -> (ConfmanCluster, Vec<Value>) {
     let mut cluster = starting_cluster().cluster;
     let mut spec = json!(cluster.spec);
@@ -442,7 +442,7 @@ fn azure_backup_without_credentials_enables_workload_identity() {
     }
 }
 
-/// The pods as the StatefulSet makes them.
+/// Returns the pod spec in the `StatefulSet`'s template.
 fn template_pod_spec(cluster: &ConfmanCluster, inputs: &ResourceInputs<'_>) -> Value {
     let objects = desired_resources(cluster, inputs).expect("objects");
     let mut sets = objects

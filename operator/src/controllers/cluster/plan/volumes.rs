@@ -1,4 +1,5 @@
-//! Volumes grow where their storage class lets them. They never shrink.
+//! Plans volume changes: expansion, where the storage class allows it, and recreating unused claims. Volumes never
+//! shrink.
 
 use confman_api::internal::NodeStatus;
 
@@ -6,12 +7,12 @@ use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::controllers::cluster::resources::statefulset;
 use crate::names::ClusterNames;
 
-/// Reason of the condition while volumes grow.
+/// Condition reason while volumes are expanded.
 const VOLUMES_GROW: &str = "VolumesGrow";
-/// Reason of the condition while volumes of no cluster yet are replaced.
+/// Condition reason while the claims of a cluster that is not bootstrapped yet are recreated.
 const VOLUMES_RENEWED: &str = "VolumesRenewed";
 
-/// Until there is a cluster its volumes are empty: those that were asked for otherwise than the spec does now are made anew.
+/// Before bootstrap, while the volumes are empty, recreates the claims whose size or class differs from the spec.
 pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
     let spec = &observed.cluster.spec;
     if spec.adopt_cluster_id.is_some() {
@@ -22,7 +23,7 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
             quantity_bytes(&spec.storage.size),
             spec.storage.storage_class_name.as_ref(),
         );
-        // Where the spec names no class, Kubernetes writes down which one that is.
+        // Without a class in the spec, Kubernetes fills in the default, which is no difference.
         (quantity_bytes(size) - desired.0).abs() >= 1.0 || (desired.1.is_some() && class != desired.1)
     };
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage)?;
@@ -48,7 +49,8 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
     (!operations.is_empty()).then(|| PendingChange::new(VOLUMES_RENEWED, operations, message))
 }
 
-/// Gives a node an empty volume; none while its pod is going, for the next one may have its volume already.
+/// Returns the operation that gives a node an empty volume. `None` while its pod is terminating, because the claim may
+/// already belong to the next pod.
 pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Operation> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let pod = observed.pods.get(ordinal)?.as_ref().filter(|pod| !pod.is_terminating)?;
@@ -60,7 +62,7 @@ pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Ope
     })
 }
 
-/// Asks for what the spec wants: first for new volumes, then for those that are there.
+/// Expands storage to `spec.storage.size`: first the claim template, then the existing claims.
 pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     let desired = &observed.cluster.spec.storage.size;
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage);
@@ -77,7 +79,7 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     let claims = claims.filter_map(|(ordinal, claim)| Some((names.claim(ordinal), claim.as_ref()?)));
     let (mut operations, mut undersized) = (Vec::new(), Vec::new());
     for (claim, observed_claim) in claims {
-        // One without a volume cannot be changed.
+        // An unbound claim cannot be resized.
         let Some(capacity) = observed_claim
             .capacity
             .as_ref()
@@ -98,12 +100,12 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     Some(PendingChange::new(VOLUMES_GROW, operations, message))
 }
 
-/// A quantity in bytes; nothing that the schema lets through is beyond what is exact enough to compare.
+/// Parses a Kubernetes quantity into bytes. An `f64` is precise enough for every size that the CRD schema allows.
 fn quantity_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());
     let unit = &quantity[digits.len()..];
-    // Kubernetes writes what is no whole number of bytes in thousandths.
+    // Kubernetes writes a fractional number of bytes in thousandths.
     if unit == "m" {
         return digits.parse::<f64>().unwrap_or(0.0) / 1000.0;
     }

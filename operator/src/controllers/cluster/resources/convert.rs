@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::error::Error;
 
-/// A typed object as a dynamic one, or a part of our CRD as the Kubernetes type that it mirrors.
+/// Converts through JSON: a typed object to a dynamic one, or a CRD field to the Kubernetes type that it mirrors.
 pub(super) fn convert<T: DeserializeOwned>(from: &impl Serialize) -> Result<T, Error> {
     serde_json::from_value(json!(from)).map_err(|_| Error::Incomplete("valid Kubernetes representation"))
 }

@@ -9,10 +9,9 @@ use kube::api::{DynamicObject, ObjectMeta};
 
 use crate::names::ClusterNames;
 
-/// Labels or annotations.
+/// A map of labels or annotations.
 pub(crate) type Labels = BTreeMap<String, String>;
 
-/// Metadata with nothing but a name.
 pub(super) fn metadata_with_name(name: &str) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),
@@ -20,7 +19,7 @@ pub(super) fn metadata_with_name(name: &str) -> ObjectMeta {
     }
 }
 
-/// Adds what all have: Kubernetes namespace, labels, annotations, owner.
+/// Adds the namespace, labels, annotations and owner reference that every child resource has.
 pub(super) fn with_common_metadata(
     cluster: &ConfmanCluster,
     names: &ClusterNames,
@@ -35,7 +34,7 @@ pub(super) fn with_common_metadata(
     object
 }
 
-/// Labels that find the pods of a cluster; never changed.
+/// Returns the labels that select a cluster's pods. They must never change, as selectors are immutable.
 pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     Labels::from([
         ("app.kubernetes.io/name".to_owned(), "confman".to_owned()),
@@ -43,7 +42,6 @@ pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     ])
 }
 
-/// Selects the pods of a cluster.
 pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     LabelSelector {
         match_labels: Some(selector_labels(names)),
@@ -51,7 +49,7 @@ pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     }
 }
 
-/// Labels of every object of a cluster; ours override those of the spec.
+/// Returns the labels of every object of a cluster. The operator's own override those from the spec.
 pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
     labels.extend(selector_labels(names));
@@ -60,7 +58,7 @@ pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     labels
 }
 
-/// Annotations of the spec, overridden by the object's `own`.
+/// Returns the spec's annotations, overridden by the object's `own`.
 pub(super) fn annotations(cluster: &ConfmanCluster, own: Labels) -> Labels {
     let mut annotations = cluster.spec.metadata.clone().unwrap_or_default().annotations;
     annotations.extend(own);

@@ -1,4 +1,4 @@
-//! The pod template.
+//! Builds the spec of a node's pod: containers, probes, environment and volumes.
 
 use confman_crds::{BackupPlace, ConfmanCluster, RestoreFrom, TlsMode};
 use k8s_openapi::api::core::v1::{
@@ -19,16 +19,15 @@ use crate::error::Error;
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::clients::{CERTIFICATE_ENTRY, INTERNAL_PORT, KEY_ENTRY, PEER_PORT};
 
-/// Group that volumes are given to, so that nodes may write there whatever user their image names.
+/// The group that owns the volumes, so that a node can write to them whichever user its image runs as.
 const FS_GROUP: i64 = 65_532;
-/// A node hands its leadership over and closes its databases well within this.
+/// Ample time for a node to transfer leadership and close its databases.
 const TERMINATION_GRACE_SECONDS: i64 = 30;
-/// How long a pod that has to end goes on serving: until every machine has heard that nobody shall ask it any more.
+/// How long a terminating pod keeps serving, until its removal from the Service has reached every machine.
 const PRE_STOP_SECONDS: i64 = 3;
 
-/// Variable of a node: id of its cluster.
 const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
-/// Entry of the Secret with sealing keys.
+/// Entry of the user's Secret that holds the encryption keys.
 pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 const DATA_DIR: &str = "/var/lib/confman";
 
@@ -71,7 +70,7 @@ pub(super) fn pod_spec(
     }
     add_backups(&mut pod, &mut node, cluster, names);
     if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
-        // Like API keys they may come later.
+        // Optional, like the API keys: the Secret may be created after the pods.
         let directory = mount_config(
             &mut pod,
             &mut node,
@@ -86,8 +85,8 @@ pub(super) fn pod_spec(
         let directory = mount_config(&mut pod, &mut node, volume);
         push(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
-    // The pod that peers reach at `address` recovers its volume before its node starts. Every pod has this for good: in the others it
-    // moves away what they have of the lost cluster, also where a machine comes back with it much later.
+    // In the pod at `address`, this init container recovers the volume. Every pod keeps it permanently: in the others
+    // it moves the lost cluster's data aside, even if a machine returns with that data much later.
     if let Some((recovery, address)) = inputs.recovery_source {
         let arguments = [
             "recover",
@@ -130,7 +129,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         args: Some(vec!["run".to_owned()]),
         env: Some(environment(cluster, names, cluster_id)),
         ports: Some(ports.into()),
-        // Opening a large volume takes long; a node that has opened it answers at once.
+        // Opening a large volume is slow, but after that a node responds immediately.
         startup_probe: Some(probe("/health", 1, None, Some(300))),
         liveness_probe: Some(probe("/health", 10, Some(5), None)),
         readiness_probe: Some(probe("/health/ready", 2, Some(2), None)),
@@ -190,12 +189,12 @@ fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str)
     variables
 }
 
-/// The volumes that every node has.
+/// Returns the Secret and `ConfigMap` volumes that every node mounts.
 fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5] {
     let auth = cluster.spec.auth.as_ref();
     let keys = auth.and_then(|auth| auth.api_keys_secret_ref.as_ref());
-    // A Secret that comes later is mounted later: nodes read the folder again when it changes. Never an emptyDir: `kubectl drain`
-    // refuses to evict a pod that has one.
+    // An optional Secret is mounted once it is created, and nodes reload the directory when it changes. Never use an
+    // emptyDir: `kubectl drain` refuses to evict a pod that has one.
     let api_keys = keys.map_or_else(|| names.api_keys_secret(), |keys| keys.name.clone());
     [
         secret_volume("tls", required_secret(&names.nodes_secret())),
@@ -214,7 +213,7 @@ fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5]
     ]
 }
 
-/// The certificate that clients see.
+/// Returns the volume with the serving certificate, or `None` if TLS is off.
 fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> {
     let tls = cluster.spec.tls.as_ref()?;
     let [certificate, key] = match tls.mode {
@@ -233,12 +232,12 @@ fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> 
     Some(secret_volume(tls::VOLUME_NAME, source))
 }
 
-/// Adds what the spec says of backups and of a restore.
+/// Adds the backup settings to the node's container, and the restore init container if a restore is pending.
 fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &ClusterNames) {
-    // Once the cluster exists there is nothing to restore, and its pods must start without the backup.
+    // After bootstrap there is nothing to restore, and pods must be able to start without the backup.
     let exists = has_recorded_id(cluster);
     let restore = cluster.spec.restore_from.as_ref().filter(|_| !exists);
-    // Copied before the node gets the settings of its own backups.
+    // Build this first, so that it does not inherit the node's own backup settings.
     let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));
     let backup = cluster.spec.backup.as_ref();
     if let Some(backup) = backup {
@@ -250,7 +249,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
         mount_backups(pod, node, &backup.destination, "backups");
     }
     if let Some((source, mut container)) = restore {
-        // A pod with two volumes of one claim never starts with some drivers.
+        // With some CSI drivers, a pod that has two volumes for one claim never starts.
         let is_shared = backup.is_some_and(|backup| backup.destination.claim_name == source.claim_name);
         let volume = if is_shared { "backups" } else { "restored-backups" };
         mount_backups(pod, &mut container, source, volume);
@@ -258,7 +257,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
     }
 }
 
-/// Makes the volume of the first node, once: every pod has it, and it does nothing in the others, nor later.
+/// Builds the init container that restores the first node's volume, once. In other pods, and later, it does nothing.
 fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNames) -> Container {
     let mut arguments = vec!["restore".to_owned()];
     for (option, value) in [
@@ -272,7 +271,7 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
     let mut container = init_container(node, "restore", arguments);
     container.env.get_or_insert_default().extend([
         env_var("CONFMAN_BACKUP_URL", &restore.source.url),
-        // Beside the token: those who sign where the backup is from may not sign here.
+        // Trust this installation's stamp keys, which may differ from those in the backup.
         env_var(
             "CONFMAN_STAMP_KEYS",
             &format!("/etc/confman/bootstrap/{STAMP_KEYS_ENTRY}"),
@@ -281,8 +280,8 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
     container
 }
 
-/// A container that works on the volume before `node` does, with all that the node has: a quota refuses a pod in which one of them
-/// says nothing of its resources.
+/// Builds an init container with the image, environment, mounts and resources of `node`. A quota rejects a pod in which
+/// any container lacks resources.
 fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Container {
     Container {
         name: name.to_owned(),
@@ -296,7 +295,7 @@ fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Conta
     }
 }
 
-/// Gives `container` the credentials of `place`, or its claim as the volume `name`.
+/// Gives `container` access to `location`: its credentials Secret, or its claim mounted as the volume `name`.
 fn mount_backups(pod: &mut PodSpec, container: &mut Container, location: &BackupPlace, name: &str) {
     if let Some(secret) = &location.credentials_secret_ref {
         container.env_from = Some(vec![EnvFromSource {
@@ -371,7 +370,7 @@ fn push<T>(list: &mut Option<Vec<T>>, item: T) {
     list.get_or_insert_default().push(item);
 }
 
-/// Id of the cluster that the node in such a pod is of.
+/// Reads the cluster ID from the environment of the node's container.
 pub(crate) fn cluster_id_from_pod(pod: &PodSpec) -> Option<String> {
     let mut variables = pod.containers.first()?.env.iter().flatten();
     variables

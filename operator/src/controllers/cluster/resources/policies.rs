@@ -1,4 +1,4 @@
-//! The `NetworkPolicy` and the PodDisruptionBudget.
+//! Builds a cluster's `NetworkPolicy` and `PodDisruptionBudget`.
 
 use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
@@ -23,7 +23,7 @@ pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
     }
 }
 
-/// Clients and Prometheus come from anywhere; peers are pods of this cluster, and the courier is the operator.
+/// Opens the HTTP and metrics ports to all, the peer port to the cluster's pods, and the internal port to the operator.
 pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> NetworkPolicy {
     let peers = NetworkPolicyPeer {
         pod_selector: Some(pod_selector(names)),

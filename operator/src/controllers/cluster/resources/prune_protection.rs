@@ -1,6 +1,8 @@
-//! The CA, the courier's certificate and the volumes outlive the object on purpose, so they have no owner. Argo CD may track what
-//! belongs to an Application by a label with its name, and deletes what has the label, no owner, and no file in Git. So Secrets go
-//! without that label. Claims have it from their `StatefulSet`, and say instead that they stay.
+//! Protects ownerless objects from being pruned by Argo CD.
+//!
+//! The CA, the operator's client certificate and the volumes deliberately outlive the `ConfmanCluster`, so they have no
+//! owner. Argo CD may delete an object that has its instance label, no owner and no file in Git. Secrets therefore omit
+//! that label. Claims inherit it from the `StatefulSet`, and get an annotation that disables pruning instead.
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::ResourceExt as _;
@@ -9,18 +11,18 @@ use serde_json::{Value, json};
 use super::metadata::Labels;
 use crate::controllers::cluster::model::PrunableObject;
 
-/// The label.
+/// The label by which Argo CD can track the objects of an Application.
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
-/// Annotation that tells Argo CD what not to do with an object.
+/// Annotation with Argo CD's per-object sync options.
 const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 
-/// Those of `all` labels of a cluster that its Secrets have.
+/// Returns the cluster's labels without the instance label, for use on Secrets.
 pub(crate) fn secret_labels(mut all: Labels) -> Labels {
     all.remove(INSTANCE_LABEL);
     all
 }
 
-/// Those of `secrets`, which have no owner, that an earlier operator gave the label.
+/// Returns those ownerless `secrets` that still have the instance label from an earlier operator version.
 pub(crate) fn prunable_secrets(secrets: [&Option<Secret>; 2]) -> Vec<PrunableObject> {
     let all = secrets.into_iter().flatten();
     let labelled = all.filter(|secret| secret.labels().contains_key(INSTANCE_LABEL));
@@ -29,7 +31,7 @@ pub(crate) fn prunable_secrets(secrets: [&Option<Secret>; 2]) -> Vec<PrunableObj
         .collect()
 }
 
-/// Whether `claim` stays when its `StatefulSet` goes, and does not say so.
+/// Whether `claim` has no owner and no sync options annotation yet.
 pub(crate) fn is_prunable(claim: &PersistentVolumeClaim) -> bool {
     claim.owner_references().is_empty() && !claim.annotations().contains_key(SYNC_OPTIONS)
 }
@@ -39,7 +41,7 @@ pub(crate) fn protection_patch(object: &PrunableObject) -> Value {
         PrunableObject::Secret(_) => json!({"metadata": {"labels": {INSTANCE_LABEL: null}}}),
         PrunableObject::Claim(_) => json!({"metadata": {"annotations": {
             SYNC_OPTIONS: "Prune=false,Delete=false",
-            // Or the Application would be out of sync for as long as there are volumes.
+            // Otherwise the Application would be out of sync for as long as the volumes exist.
             "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
         }}}),
     }

@@ -1,5 +1,6 @@
-//! The leaves of a cluster: one for each node, one for the courier, and one that clients see. They live for a day and are made again after a third
-//! of it, so that the operator may be away for the rest. Nodes take them up while they run.
+//! Issues a cluster's leaf certificates: one for each node, the operator's client certificate, and the serving
+//! certificate for HTTP clients. They are valid for a day and renewed after eight hours, so the operator can be down
+//! for the rest. Nodes reload them without a restart.
 
 use std::time::Duration;
 
@@ -11,35 +12,34 @@ use crate::certificates::{Authority, CertificateError};
 use crate::controllers::cluster::model::{CLUSTER_ID_ANNOTATION, SecretState};
 use crate::node_client::clients::{CA_ENTRY, CERTIFICATE_ENTRY, KEY_ENTRY, NodeAddress};
 
-/// Annotation of the Secrets: when the leaves in them are made again.
+/// Annotation with the time at which a Secret's certificates are due for renewal.
 pub(crate) const RENEW_AT_ANNOTATION: &str = "confman.io/renew-at";
-/// Annotation of the Secret of the nodes: the names in the leaf that clients see.
+/// Annotation on the nodes' Secret with the host names in the serving certificate.
 pub(crate) const HOSTS_ANNOTATION: &str = "confman.io/hosts";
-/// Entries of the Secret of the nodes: certificate and key that clients see.
+/// Entries of the nodes' Secret that hold the serving certificate and its key.
 pub(crate) const SERVING_ENTRIES: [&str; 2] = ["http.crt", "http.key"];
 const CERTIFICATE_TTL: Duration = Duration::from_hours(24);
 const RENEW_AFTER: Duration = Duration::from_hours(8);
 
-/// What the leaves in a Secret have to be for.
+/// What the certificates in a Secret must cover; any mismatch causes a renewal.
 pub(crate) struct CertificateSubjects<'a> {
-    /// The cluster.
     pub cluster_id: &'a str,
-    /// The nodes that have one.
+    /// The nodes that each need a certificate.
     pub nodes: &'a [NodeAddress],
-    /// Names that clients use.
+    /// Host names of the serving certificate.
     pub hosts: &'a [String],
 }
 
-/// Entries of a Secret.
+/// The names and contents of a Secret's entries.
 type Entries = Vec<(String, String)>;
 
-/// Files of the node in `pod`, as `CONFMAN_TLS_NAME` has them.
+/// Returns the certificate and key entry names for `pod`, which the node derives from `CONFMAN_TLS_NAME`.
 fn entry_names(pod: &str) -> [String; 2] {
     [format!("{pod}.crt"), format!("{pod}.key")]
 }
 
-/// What the Secret of the nodes holds: the CA, for each node a leaf for where its peers reach it, and one for `hosts`, if there
-/// are any, which all of them show to clients. That one says of nobody what they are: it opens no port of ours.
+/// Issues the nodes' Secret: the CA, a certificate for each node's peer address, and a shared serving certificate if
+/// there are `hosts`. That one has no SPIFFE identity, so it grants no access to the internal or peer port.
 pub(crate) fn issue_node_entries(
     authority: &Authority,
     cluster_id: &ClusterId,
@@ -69,7 +69,7 @@ pub(crate) fn issue_node_entries(
     Ok(entries)
 }
 
-/// What the Secret of the courier holds.
+/// Issues the Secret with the operator's client certificate.
 pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId) -> Result<Entries, CertificateError> {
     let uri = format!("spiffe://confman.io/{cluster_id}/courier");
     let leaf = authority.issue_leaf("confman-courier", &[], Some(&uri), CERTIFICATE_TTL)?;
@@ -80,12 +80,12 @@ pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId
     ])
 }
 
-/// Value of [`RENEW_AT_ANNOTATION`] for leaves that are made now.
+/// Returns the value of [`RENEW_AT_ANNOTATION`] for certificates issued now.
 pub(crate) fn next_renewal_time() -> String {
     (jiff::Timestamp::now() + RENEW_AFTER).to_string()
 }
 
-/// Value of [`HOSTS_ANNOTATION`] for a leaf with these names.
+/// Formats `hosts` as the value of [`HOSTS_ANNOTATION`].
 pub(crate) fn hosts_annotation(hosts: &[String]) -> String {
     hosts.join(",")
 }
@@ -95,7 +95,7 @@ fn is_renewal_due(secret: &Secret, subjects: &CertificateSubjects<'_>) -> bool {
     let renew_at = annotation(RENEW_AT_ANNOTATION).parse::<jiff::Timestamp>().ok();
     let now = jiff::Timestamp::now();
     let has = |entry: &String| secret.data.as_ref().is_some_and(|data| data.contains_key(entry));
-    // Leaves that are to last longer than any were made by a clock that was ahead, and may not be valid yet.
+    // A renewal time too far ahead means that the issuing clock was fast, so the certificates may not be valid yet.
     renew_at.is_none_or(|at| at <= now || at > now + RENEW_AFTER)
         || annotation(CLUSTER_ID_ANNOTATION) != subjects.cluster_id
         || annotation(HOSTS_ANNOTATION) != hosts_annotation(subjects.hosts)
@@ -106,7 +106,7 @@ fn is_renewal_due(secret: &Secret, subjects: &CertificateSubjects<'_>) -> bool {
             .all(|entry| has(&entry))
 }
 
-/// `kept`, but due where the leaves in `secret` are to be made again, or are not for what is `wanted`.
+/// Turns a `Current` state into `RenewalDue` if the certificates in `secret` are due or do not cover `subjects`.
 pub(crate) fn check_renewal(
     state: SecretState,
     secret: Option<&Secret>,
@@ -148,7 +148,7 @@ mod tests {
             (next_renewal_time().as_str(), &all[..], SecretState::Current),
             ("2020-01-01T00:00:00Z", &all[..], SecretState::RenewalDue),
             ("", &all[..], SecretState::RenewalDue),
-            // Made by a clock that was ahead: they may not be valid yet.
+            // Issued by a fast clock, so possibly not valid yet.
             (ahead.as_str(), &all[..], SecretState::RenewalDue),
             (next_renewal_time().as_str(), &all[..2], SecretState::RenewalDue),
         ] {

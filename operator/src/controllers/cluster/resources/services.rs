@@ -1,4 +1,4 @@
-//! The headless Service of the pods, and the Service for clients.
+//! Builds a cluster's headless peer Service and its client Service.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
@@ -9,7 +9,7 @@ use super::pod::{HTTP, PORTS, Port};
 use super::tls;
 use crate::names::ClusterNames;
 
-/// Names of pods that are not ready resolve too: they must find each other to become so.
+/// Builds the headless Service. It publishes unready pods too, since nodes must find each other to become ready.
 pub(super) fn peers_service(cluster: &ConfmanCluster, names: &ClusterNames) -> Service {
     Service {
         metadata: metadata_with_name(&names.peers_service()),
@@ -36,7 +36,8 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames) -> 
     }
 }
 
-/// Both Services must declare the same protocol for a port: Istio picks either, and takes the name `http` for plain HTTP.
+/// Both Services must declare the same protocol for a port: Istio picks either one, and treats the name `http` as plain
+/// HTTP.
 fn service_port(cluster: &ConfmanCluster, (name, port): Port) -> ServicePort {
     let is_https = name == HTTP.0 && cluster.spec.tls.is_some();
     ServicePort {

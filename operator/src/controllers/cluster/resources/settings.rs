@@ -1,8 +1,7 @@
-//! What of the spec reaches the pods: the environment of the nodes, where they run, and a digest that tells whether a pod was
-//! made with other settings.
+//! Maps the spec to pod settings (environment and placement), and computes the digest that identifies outdated pods.
 //!
-//! The digest is of the spec alone. A newer operator may write another template: pods get it when they are replaced for a
-//! reason of their own, and none restarts because of it.
+//! The digest covers only the spec. A newer operator may generate a different template, but that restarts no pod: pods
+//! pick it up when they are replaced for another reason.
 
 use confman_api::digest::Digest;
 use confman_crds::{ConfmanCluster, ConfmanClusterSpec, EgressProxy, KeyDiscovery, Placement, SecretRef, Tracing};
@@ -17,11 +16,10 @@ use serde_json::{Value, json};
 use super::convert::convert;
 use crate::error::Error;
 
-/// Annotation of a pod: digest of the settings that it was made with.
+/// Pod annotation with the digest of the spec that the pod was created from.
 pub(crate) const SETTINGS_ANNOTATION: &str = "confman.io/settings";
-/// Label that tells machines apart.
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
-/// Fields of the spec that no pod depends on.
+/// Spec fields that do not affect pods, and so are left out of the digest.
 const NON_POD_FIELDS: [&str; 12] = [
     "replicas",
     "rootAdmins",
@@ -36,10 +34,10 @@ const NON_POD_FIELDS: [&str; 12] = [
     "adoptClusterId",
     "serviceAccountAnnotations",
 ];
-/// Fields of `tls` that only certificates depend on, which nodes take up while they run.
+/// Fields of `spec.tls` that affect only certificates, which nodes reload without a restart.
 const NON_POD_TLS_FIELDS: [&str; 3] = ["hosts", "issuerRef", "includeServiceNames"];
 
-/// Digest of everything in the spec that pods are made from.
+/// Returns a digest of the spec fields that affect pods.
 pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     let mut settings = json!(spec);
     let leave_out = |settings: Option<&mut Value>, excluded: &[&str]| {
@@ -54,13 +52,13 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
 
-/// Whether the pod template of `set` was made from `spec`.
+/// Whether the pod template of `set` was generated from `spec`.
 pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|set| set.template.metadata.as_ref());
     template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS_ANNOTATION)) == Some(&digest(spec))
 }
 
-/// Variables of the node's program that the spec sets; each unset one has the program's own default.
+/// Returns the environment variables for the settings in `spec`. Unset ones are omitted, so the node's defaults apply.
 pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
     let limits = spec.limits.unwrap_or_default();
@@ -127,7 +125,7 @@ fn egress_proxy_variables(proxy: &EgressProxy) -> Vec<EnvVar> {
     variables
 }
 
-/// The standard variables of OpenTelemetry.
+/// Returns the standard OpenTelemetry environment variables.
 fn tracing_variables(tracing: &Tracing) -> Vec<EnvVar> {
     let mut variables = vec![env_var("OTEL_EXPORTER_OTLP_ENDPOINT", &tracing.endpoint)];
     if let Some(rate) = tracing.sampling_rate_per_million {
@@ -154,7 +152,7 @@ fn secret_variable(name: &str, secret: &SecretRef, key: &str) -> EnvVar {
     }
 }
 
-/// Fields of the pod that say where it may run; `selector` finds the pods of the cluster.
+/// Returns a pod spec with only the scheduling fields set. `selector` selects the cluster's pods.
 pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> Result<PodSpec, Error> {
     let Placement {
         node_selector,
@@ -174,7 +172,8 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
                 ..TopologySpreadConstraint::default()
             }),
         );
-        // Of a machine that lacks one of the keys above the scheduler counts neither, and many have no zone.
+        // The scheduler ignores both constraints on a node that lacks either key, and many have no zone, so add
+        // anti-affinity.
         let apart = WeightedPodAffinityTerm {
             weight: 100,
             pod_affinity_term: PodAffinityTerm {
@@ -259,7 +258,7 @@ mod tests {
         ] {
             assert_ne!(digest(&spec(other.clone())), plain, "{other}");
         }
-        // A digest that changes with the operator would restart every pod of every cluster.
+        // Pinned: a digest that changed with the operator's version would restart every pod of every cluster.
         assert_eq!(plain, "acc40c9f835c08c8");
     }
 

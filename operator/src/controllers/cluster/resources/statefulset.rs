@@ -1,4 +1,4 @@
-//! The StatefulSet.
+//! Builds a cluster's `StatefulSet`. It uses `OnDelete`, because the operator sequences pod replacement itself.
 
 use confman_crds::{ConfmanCluster, Storage};
 use k8s_openapi::api::apps::v1::{
@@ -22,7 +22,7 @@ use crate::names::ClusterNames;
 pub(crate) const KIND: &str = "StatefulSet";
 /// AKS gives workload identity only to pods with this label.
 const AZURE_WORKLOAD_IDENTITY: &str = "azure.workload.identity/use";
-/// Name of a volume's size among its resources.
+/// The key of a volume's size in resource requests and capacities.
 pub(crate) const STORAGE: &str = "storage";
 
 pub(super) fn stateful_set(
@@ -60,7 +60,8 @@ pub(super) fn stateful_set(
         }),
         status: None,
     })?;
-    // k8s-openapi adds these two; the template is immutable, so it is applied exactly as it was created.
+    // Remove these two fields, which k8s-openapi adds. The template is immutable, so it must be applied as first
+    // created.
     if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
         claim.retain(|field, _| field != "apiVersion" && field != "kind");
     }
@@ -94,7 +95,7 @@ fn claim_template(storage: &Storage) -> PersistentVolumeClaim {
     }
 }
 
-/// What the claims of new pods ask for.
+/// Returns the size and storage class in the claim template of `set`.
 pub(crate) fn template_storage(set: &StatefulSet) -> Option<Storage> {
     let template = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?;
     let claim = template.spec.as_ref()?;

@@ -1,4 +1,4 @@
-//! An operator upgrade applies what the previous release applied, so it restarts no pod.
+//! Checks that the generated resources match those of release 0.1.0, so that an operator upgrade restarts no pod.
 
 use confman_api::digest::Digest;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::controllers::cluster::model::Recovery;
 
-/// Specs that together reach every branch of the builders.
+/// Returns specs that together cover every branch of the resource builders.
 fn specs() -> Vec<(&'static str, Value)> {
     let bucket = json!({"url": "s3://backups/new", "credentialsSecretRef": {"name": "bucket"}});
     let claim = json!({"url": "file:///backups", "claimName": "shared"});
@@ -68,8 +68,8 @@ fn specs() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// The snapshot was recorded with the builders of release 0.1.0, so neither the package version nor the order of fields can reach an
-/// object unnoticed. A changed settings digest restarts every pod.
+/// The snapshot was recorded with release 0.1.0, so a leaked package version or a new field order cannot go unnoticed.
+/// A changed settings digest would restart every pod.
 #[test]
 fn resources_and_digests_match_first_release() {
     let recovery = Recovery {
@@ -99,7 +99,7 @@ fn resources_and_digests_match_first_release() {
                 recovery_source: id.map(|_| (&recovery, "demo-0:8445")),
             };
             let mut objects = desired_resources(&cluster, &inputs).expect("objects");
-            // The headless Service has gained `appProtocol`, which no pod depends on.
+            // The headless Service has since gained `appProtocol`, which no pod depends on.
             let peers = objects.iter_mut().find(|object| object.name_any() == "demo-peers");
             let http = peers.and_then(|peers| peers.data["spec"]["ports"][0].as_object_mut());
             http.expect("a port").remove("appProtocol");

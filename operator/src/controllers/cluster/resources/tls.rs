@@ -1,4 +1,4 @@
-//! TLS on the port for clients: whose certificate the pods get, and the CA that clients need to know.
+//! TLS for the HTTP port: which Secret holds the serving certificate, its host names, and the CA published for clients.
 
 use confman_crds::{ConfmanCluster, SecretRef, Tls, TlsMode};
 use k8s_openapi::api::core::v1::{ConfigMap, PodSpec};
@@ -13,14 +13,13 @@ use crate::controllers::cluster::model::{Observed, ServingCertificate};
 use crate::names::ClusterNames;
 use crate::node_client::clients::CA_ENTRY;
 
-/// Group and version of the objects that cert-manager looks after.
+/// API group and version of cert-manager's resources.
 pub(crate) const CERT_MANAGER_API_VERSION: &str = "cert-manager.io/v1";
-/// Their kind.
 pub(crate) const CERTIFICATE_KIND: &str = "Certificate";
-/// The pod's volume with the certificate.
+/// Name of the pod volume that holds the serving certificate.
 pub(super) const VOLUME_NAME: &str = "http-tls";
 
-/// Secret with the certificate.
+/// Returns the name of the Secret that holds the serving certificate.
 pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
     match (tls.mode, &tls.secret_ref) {
         (TlsMode::Managed, _) => names.nodes_secret(),
@@ -29,7 +28,7 @@ pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
     }
 }
 
-/// Names of the Services and of the pods.
+/// Returns the in-cluster DNS names of the Services and the pods.
 fn service_names(names: &ClusterNames) -> [String; 5] {
     let ClusterNames { cluster, namespace } = names;
     [
@@ -41,7 +40,7 @@ fn service_names(names: &ClusterNames) -> [String; 5] {
     ]
 }
 
-/// Names that clients use.
+/// Returns the host names that the serving certificate must cover.
 fn hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     if tls.include_service_names == Some(false) {
         return tls.hosts.clone();
@@ -49,7 +48,7 @@ fn hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     [&service_names(names)[..], &tls.hosts].concat()
 }
 
-/// The URL for clients, under a name that the certificate covers; none if it covers only wildcards.
+/// Returns the URL for clients, with a host name that the certificate covers; `None` if it covers only wildcards.
 pub(crate) fn endpoint(cluster: &ConfmanCluster) -> Option<String> {
     let names = ClusterNames::for_cluster(cluster);
     let host = match &cluster.spec.tls {
@@ -59,10 +58,10 @@ pub(crate) fn endpoint(cluster: &ConfmanCluster) -> Option<String> {
     Some(format!("{}://{host}:8080", scheme(cluster)))
 }
 
-/// Names in the certificate that the operator signs; none where it signs none.
+/// Returns the host names for an operator-issued serving certificate; empty unless `tls.mode` is `managed`.
 pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     let tls = cluster.spec.tls.as_ref().filter(|tls| tls.mode == TlsMode::Managed);
-    // Who forwards a port to a pod calls it so.
+    // Clients use this name through a port-forward.
     let local = "localhost".to_owned();
     tls.map_or_else(Vec::new, |tls| {
         let mut hosts = hosts(tls, &ClusterNames::for_cluster(cluster));
@@ -71,7 +70,7 @@ pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     })
 }
 
-/// The `tls.hosts` behind a comma-separated list of [`managed_hosts`].
+/// Recovers `spec.tls.hosts` from the comma-separated result of [`managed_hosts`].
 pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec<String> {
     let rest = managed_hosts.split(',').skip(service_names(names).len());
     let mut hosts: Vec<_> = rest.map(str::to_owned).collect();
@@ -79,7 +78,7 @@ pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec
     hosts
 }
 
-/// The `ConfigMap` with the CA for clients, which is `ca`.
+/// Builds the `ConfigMap` that publishes `ca` to clients, or `None` if TLS is off.
 pub(super) fn server_ca_config_map(
     cluster: &ConfmanCluster,
     names: &ClusterNames,
@@ -92,7 +91,7 @@ pub(super) fn server_ca_config_map(
     })
 }
 
-/// The cert-manager `Certificate`, for which k8s-openapi has no type.
+/// Builds the cert-manager `Certificate` as a dynamic object, since k8s-openapi has no type for it.
 pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Option<DynamicObject> {
     Some(DynamicObject {
         types: Some(TypeMeta {
@@ -109,12 +108,11 @@ pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Optio
     })
 }
 
-/// Scheme of the URLs that clients use.
 pub(crate) fn scheme(cluster: &ConfmanCluster) -> &'static str {
     if cluster.spec.tls.is_some() { "https" } else { "http" }
 }
 
-/// The settings that `pod` was made from, as far as pods depend on them; none for plain HTTP.
+/// Reconstructs the pod-relevant part of the `spec.tls` that `pod` was built from; `None` for plain HTTP.
 pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> {
     let volume = pod.volumes.iter().flatten().find(|volume| volume.name == VOLUME_NAME)?;
     let source = volume.secret.as_ref()?;
@@ -135,8 +133,8 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
     })
 }
 
-/// Fits the `objects` of a cluster to the certificates that exist. Pods without theirs would not start, and the published CA stays as
-/// it is. A deferred certificate is requested.
+/// Adjusts `objects` to the state of the serving certificate. Without a certificate, the `StatefulSet` (whose pods
+/// could not start) and the published CA are left unchanged. A deferred cert-manager certificate is added.
 pub(crate) fn adjust_for_certificate(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     if !observed.serving_certificate.is_usable() {

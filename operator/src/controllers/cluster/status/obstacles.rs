@@ -1,14 +1,14 @@
-//! Why nodes do not answer, as Kubernetes says it of their pods: nobody should wait for one that cannot start.
+//! Summarises the startup problems of unreachable nodes, so that the status shows when waiting is pointless.
 
 use std::time::Duration;
 
 use crate::controllers::cluster::model::{Observed, StartupProblem, UNREACHABLE_GRACE_PERIOD, replicas};
 use crate::names::ClusterNames;
 
-/// After so long, waiting does not help against anything else either.
+/// Any startup problem counts as permanent once the node has been unreachable for this long.
 const STARTUP_TIMEOUT: Duration = Duration::from_mins(10);
 
-/// What keeps nodes from answering, and whether it stays until somebody changes something; none where nothing is known.
+/// Returns a message with the startup problems of all unreachable nodes, and whether any is permanent.
 pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
     let unreachable = (0..observed.nodes.len()).filter(|ordinal| observed.node_statuses[*ordinal].is_none());
     let found = unreachable.filter_map(|ordinal| {
@@ -24,7 +24,7 @@ pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
     (!message.is_empty()).then(|| (message.join("; "), is_permanent.contains(&true)))
 }
 
-/// A pod that should be there: only Events tell why it is not.
+/// Returns the problem for a pod that the `StatefulSet` has not created. Only its Events give the cause.
 fn missing_pod_problem(observed: &Observed, ordinal: usize) -> Option<StartupProblem> {
     let set = observed.stateful_set.as_ref()?;
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);

@@ -1,4 +1,4 @@
-//! Each situation of a request, what is done about it, and what its status says.
+//! Tests of the plan, status and Events for each state of a request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,7 +109,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
     }))
 }
 
-/// An approved request that waits until one minute after the epoch.
+/// Returns the view of an approved request that is held until one minute after the epoch.
 fn held_view(reason: &str, message: &str) -> RequestLookup {
     let mut view = submitted_view(RequestState::Approved, &[(StepKind::Approved, "bob")]);
     if let RequestLookup::Found(request) = &mut view
@@ -121,7 +121,7 @@ fn held_view(reason: &str, message: &str) -> RequestLookup {
     view
 }
 
-/// A published request whose undo window ends one minute after the epoch.
+/// Returns the view of a published request whose undo window ends one minute after the epoch.
 fn undoable_view(undone_by: Option<&str>) -> RequestLookup {
     let mut view = submitted_view(RequestState::Published, &[(StepKind::Approved, "bob")]);
     if let RequestLookup::Found(request) = &mut view {
@@ -315,7 +315,7 @@ fn previously_published_manifest_is_ready() {
     insta::assert_snapshot!(describe_status(&observed(&[], reapplied)));
 }
 
-/// Argo CD and Flux judge these by the rules in `manifests/gitops`: `make gitops`.
+/// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.
 #[test]
 fn committed_gitops_statuses_snapshot_is_current() {
     use RequestState::{PendingReview, Published, Rejected, Superseded, Withdrawn};
@@ -417,7 +417,7 @@ fn status_shows_diff_approvers_and_violations() {
     assert_eq!(status.eligible_approvers, ["user:bob", "group:leads"]);
     assert_eq!(status.violations, result.violations);
 
-    // Why a review was refused is remembered; so is what the schema said then.
+    // While the review's rejection is cached, the violations that caused it are kept too.
     let refused_review = serde_json::from_value(review("bob", "Approve")).expect("a review");
     result.refused_reviews = vec![to_refused_review(
         &refused_review,
@@ -433,7 +433,7 @@ fn status_shows_diff_approvers_and_violations() {
     assert!(solved.violations.is_empty());
 }
 
-/// State, conditions and events of a request that the cluster knows.
+/// Formats the state, conditions and Events of a submitted request.
 fn describe_status(observed: &Observed) -> String {
     let next = status_of(observed);
     let mut lines = vec![next.state.clone().unwrap_or_default()];
@@ -467,7 +467,7 @@ fn unreachable_cluster_keeps_last_status() {
         status.state = Some("PendingReview".to_owned());
     }
     assert_eq!(next_status(&observed), None);
-    // What is gone for good is another thing: nobody can decide about it here, and tools must not wait for that.
+    // A deleted namespace is different: the request can no longer be reviewed here, and tools must not wait for it.
     observed.view = RequestLookup::Unavailable(NAMESPACE_MISSING, "there is no ConfigNamespace payments".to_owned());
     let status = next_status(&observed).expect("it says so");
     assert_eq!(status.state.as_deref(), Some("PendingReview"));

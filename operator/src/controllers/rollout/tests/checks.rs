@@ -1,4 +1,4 @@
-//! What metrics must do to pass a stage, to fail it, and to block it.
+//! Tests of how Prometheus checks pass, fail or block a stage.
 
 use super::simulation::{DEADLINE, OWN_PATH, Prometheus, SOAK, World, seconds};
 use super::workloads::ERRORS;

@@ -1,4 +1,4 @@
-//! What pods must do to pass a stage, to fail it, and to block it.
+//! Tests of how pod health passes, fails or blocks a stage.
 
 use confman_crds::ROLLOUT_RETRY;
 use confman_crds::WorkloadKind::Deployment;

@@ -1,4 +1,4 @@
-//! Which content each stage gets, and when.
+//! Tests of which content each stage gets, and when.
 
 use confman_api::ids::Period;
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
@@ -70,7 +70,7 @@ fn second_publish_never_spreads_or_inherits_earlier_failure() {
             for delay in 0..20 {
                 let mut world = World::new(Deployment, write_limit);
                 let first = world.publish(OWN_PATH, "colour", BAD);
-                // Before the first has its snapshot, both would roll out and be undone together.
+                // Wait for the first change's snapshot; before that, both would be rolled out and undone together.
                 world.run_until(|world| world.config_maps.len() == 4);
                 world.run(delay);
                 let second = world.publish(OWN_PATH, key, value);

@@ -1,4 +1,4 @@
-//! Random histories, checked against what the simulated pods really did.
+//! Property tests: runs random histories, and checks each decision against what the simulated pods actually did.
 
 use confman_crds::RolloutStatus;
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
@@ -17,7 +17,7 @@ fn seeds() -> std::ops::Range<u64> {
     0..std::env::var("CONFMAN_ROLLOUT_SEEDS").map_or(24, |count| count.parse().expect("a number"))
 }
 
-/// A world, and what its pods did in each second.
+/// One random history, with a record of the pods in each second.
 struct RandomRun {
     world: World,
     random: StdRng,
@@ -53,7 +53,7 @@ impl RandomRun {
         };
     }
 
-    /// Something that is no fault of any change.
+    /// Injects a random event that is not caused by any change.
     fn disturb(&mut self) {
         let workload = self.random.random_range(0..2);
         match self.random.random_range(0..6) {
@@ -93,7 +93,7 @@ impl RandomRun {
         }
     }
 
-    /// Whether for the last `seconds` a pod of `workload` was ready with `values`, and no pod was in trouble with them.
+    /// Whether, for the last `seconds`, `workload` always had a ready pod with `values` and no incident with them.
     fn was_continuously_healthy(&self, workload: usize, values: &Values, seconds: usize) -> bool {
         let since = self.world.now - i64::try_from(seconds).expect("a period");
         let mut incidents = self.world.workloads[workload].incidents.iter();
@@ -103,7 +103,7 @@ impl RandomRun {
             && !incidents.any(|(at, with)| *at > since && with == values)
     }
 
-    /// Only undos and a return to good content may skip the soak and the bake.
+    /// Asserts that stages pass only after a full soak and bake, except for undos and reverts to good content.
     fn check_passes(&self, before: &RolloutStatus) {
         let (world, seed) = (&self.world, self.seed);
         let after = world.status.as_ref().expect("it is adopted");
@@ -138,7 +138,7 @@ impl RandomRun {
         }
     }
 
-    /// A pod ran the change at `index` after its publish, and was in trouble or raised errors.
+    /// Asserts that a pod ran the change at `index` after its publish, and had an incident or raised errors.
     fn check_evidence(&self, index: u64) {
         let (key, value, published) = self.world.change(index);
         let ran_it = |values: &Values| values.get(key).is_some_and(|found| found == value);
@@ -149,7 +149,7 @@ impl RandomRun {
         assert!(has_evidence, "seed {}: {:?}", self.seed, self.world.undone[&index]);
     }
 
-    /// Once nothing is in the way, harmless values reach every pod.
+    /// Asserts that harmless values reach every pod once all faults are removed.
     fn check_recovery(mut self) {
         self.world.prometheus = Prometheus::Up;
         self.world.workloads.iter_mut().for_each(|fake| fake.fault = None);

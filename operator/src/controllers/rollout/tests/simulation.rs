@@ -1,4 +1,4 @@
-//! A model of the nodes, Prometheus and the operator around the plans. The operator can be stopped after any write.
+//! Simulates the nodes, Prometheus and the operator around the planners. The operator can be killed after any write.
 
 use std::collections::BTreeMap;
 
@@ -24,9 +24,9 @@ use crate::runtime::prometheus::Query;
 
 pub(super) const OWN_PATH: &str = "/teams/shop";
 pub(super) const PARENT_PATH: &str = "/teams";
-/// A key that is not projected.
+/// A secret key, which is never projected.
 pub(super) const SECRET_KEY: &str = "secret";
-/// Seconds that each stage soaks, may be unready, and bakes.
+/// Soak, readiness deadline and bake, in seconds.
 pub(super) const SOAK: usize = 10;
 pub(super) const DEADLINE: usize = 30;
 pub(super) const BAKE: usize = 45;
@@ -42,41 +42,41 @@ pub(super) enum Prometheus {
     Up,
     Down,
     Empty,
-    /// The error rate is high whatever pods run.
+    /// Reports a high error rate regardless of what the pods run.
     Alarming,
 }
 
-/// A canary `Deployment`, and then a main workload.
+/// The simulated environment: a canary `Deployment`, followed by a main workload.
 pub(super) struct World {
     pub(super) owner: ConfigNamespace,
     pub(super) stages: Vec<Stage>,
     pub(super) bake: Period,
     log: Vec<LogEntry>,
     pub(super) status: Option<RolloutStatus>,
-    /// In place of the rollout.
+    /// If set, this watch is reconciled instead of the rollout.
     pub(super) watch: Option<(WatchSettings, WatchProgress)>,
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
     pub(super) workloads: [FakeWorkload; 2],
     /// Content that has no publication, such as a key that a parent has made final.
     pub(super) overrides: Values,
-    /// Whether the nodes refuse to render what is published.
+    /// Whether the nodes refuse to render the published content.
     pub(super) is_too_large: bool,
     /// Whether the workloads exist.
     pub(super) is_installed: bool,
     pub(super) prometheus: Prometheus,
     /// For each second, whether each workload's error rate was high.
     pub(super) errors: Vec<[bool; 2]>,
-    /// The index of each request that the operator has undone, with the cause.
+    /// The cause of each automatic undo, by the request's log index.
     pub(super) undone: BTreeMap<u64, String>,
-    /// Whether the nodes refuse every undo.
+    /// Whether the undo window has expired, so that the nodes reject every undo.
     pub(super) is_undo_window_expired: bool,
-    /// Writes after which the operator is killed in each second.
+    /// Writes per reconcile before the operator is killed.
     pub(super) write_limit: usize,
     pub(super) now: i64,
 }
 
 impl World {
-    /// Everything runs the first values, and the rollout is adopted.
+    /// Returns a world in which every pod runs the initial values and the rollout has its first status.
     pub(super) fn new(main: WorkloadKind, write_limit: usize) -> Self {
         let stage = |name: &str, kind: WorkloadKind| {
             json!({"name": name, "soak": format!("{SOAK}s"), "deadline": format!("{DEADLINE}s"),
@@ -127,7 +127,7 @@ impl World {
         self
     }
 
-    /// The canary reads over HTTP and is watched, with the default bake; nothing is rolled out.
+    /// Returns a world without a rollout, whose canary reads over HTTP and is watched with the default bake.
     pub(super) fn watching() -> Self {
         let mut world = Self::new(WorkloadKind::Deployment, usize::MAX);
         world.watch = Some((Self::watch_settings("canary"), watch::initial_progress("c", 1)));
@@ -136,7 +136,7 @@ impl World {
         world
     }
 
-    /// Publishes a request that has `autoUndo`, and gives its index.
+    /// Publishes a request with `autoUndo`, and returns its log index.
     pub(super) fn publish(&mut self, namespace: &str, key: &'static str, value: &'static str) -> u64 {
         let index = self.live().index + 1;
         let publication = Publication {
@@ -157,7 +157,6 @@ impl World {
         index
     }
 
-    /// The same without `autoUndo`.
     pub(super) fn publish_without_auto_undo(&mut self, key: &'static str, value: &'static str) -> u64 {
         let index = self.publish(OWN_PATH, key, value);
         self.log.last_mut().expect("it is published").publication.auto_undo = false;
@@ -176,7 +175,7 @@ impl World {
         });
     }
 
-    /// Undoes the request at `index`, as the nodes do. True if it is undone afterwards.
+    /// Undoes the request at `index` as the nodes would. Returns whether it is undone afterwards.
     pub(super) fn undo(&mut self, index: u64) -> bool {
         let position = usize::try_from(index - 1).expect("an index");
         let LogEntry { publication, key, .. } = &self.log[position];
@@ -194,7 +193,7 @@ impl World {
         true
     }
 
-    /// The key and value of the change at `index`, and when it was published.
+    /// Returns the key, value and publish time of the change at `index`.
     pub(super) fn change(&self, index: u64) -> (&'static str, &'static str, i64) {
         let entry = &self.log[usize::try_from(index - 1).expect("an index")];
         let time = entry.publication.time.expect("a time").as_millis() / 1000;
@@ -217,7 +216,7 @@ impl World {
         all.filter(|found| to_revision(found.index) > after).collect()
     }
 
-    /// What the `ConfigMap` `name` holds.
+    /// Returns the data of the `ConfigMap` `name`.
     pub(super) fn values(&self, name: &str) -> Values {
         let map = self.config_maps.get(name);
         map.and_then(|map| map.data.clone()).unwrap_or_default()
@@ -236,7 +235,7 @@ impl World {
         }
     }
 
-    /// Gives `plan` the facts that it asks for, and no others.
+    /// Runs `plan`, supplying only the facts that it asks for.
     fn with_facts<S>(&self, plan: impl Fn(&Facts) -> (S, Actions)) -> (S, Actions) {
         let existing = self.workloads.iter().filter(|_| self.is_installed);
         let all: BTreeMap<_, _> = existing.map(|it| (it.name.clone(), it.observed(self.now))).collect();
@@ -279,7 +278,7 @@ impl World {
         self.with_facts(|facts| plan(&observed, facts))
     }
 
-    /// One reconcile, as far as the operator lives.
+    /// Runs one reconcile, stopping early at `write_limit`.
     pub(super) fn reconcile(&mut self) {
         if self.watch.is_some() {
             return self.reconcile_watch();
@@ -312,7 +311,7 @@ impl World {
                 Step::Undo { id, cause, .. } => {
                     let is_repeated = self.undone.contains_key(&index_of(&id));
                     let rejection = self.auto_undo(&id, cause);
-                    // Killed between the undo and its record, the operator sends it again.
+                    // If killed between the undo and recording it, the operator sends the undo again.
                     if writes < self.write_limit || is_repeated || rejection.is_some() {
                         record_undo(&mut status, id.as_str(), rejection);
                     }
@@ -344,7 +343,7 @@ impl World {
         self.watch = Some((settings, next));
     }
 
-    /// Gives the refusal, if any.
+    /// Undoes a request, and returns the nodes' rejection if there is one.
     fn auto_undo(&mut self, id: &RequestId, cause: String) -> Option<&'static str> {
         if !self.undo(index_of(id)) {
             return Some("too late");
@@ -353,7 +352,7 @@ impl World {
         None
     }
 
-    /// One second without the operator.
+    /// Advances one second without a reconcile.
     pub(super) fn tick(&mut self) {
         self.now += 1;
         for index in 0..self.workloads.len() {
@@ -368,7 +367,7 @@ impl World {
         self.errors.push(self.workloads.each_ref().map(has_errors));
     }
 
-    /// Lets `seconds` pass. The main stage never holds a value that breaks the canary at once.
+    /// Reconciles once a second, asserting that the main stage never gets a value that breaks the canary immediately.
     pub(super) fn run(&mut self, seconds: usize) {
         for _ in 0..seconds {
             self.reconcile();
@@ -379,7 +378,7 @@ impl World {
         }
     }
 
-    /// Runs until `is_so`, and gives the seconds that it took.
+    /// Runs until `predicate` is true, and returns the elapsed seconds.
     #[track_caller]
     pub(super) fn run_until(&mut self, predicate: impl Fn(&Self) -> bool) -> usize {
         for seconds in 0..700 {
@@ -404,13 +403,13 @@ impl World {
         }
     }
 
-    /// Reason and message of the namespace's `Delivered` condition.
+    /// Formats the reason and message of the namespace's `Delivered` condition.
     pub(super) fn delivery(&self) -> String {
         let report = delivery::namespace_report(&self.namespace_status()).expect("it is adopted");
         format!("{:?}: {}", report.reason, report.message)
     }
 
-    /// The same for the request at `index`.
+    /// Like `delivery`, for the request at `index`.
     pub(super) fn delivery_of(&self, index: u64) -> String {
         let change = PublishedChange {
             revision: to_revision(index),
@@ -420,7 +419,7 @@ impl World {
         format!("{:?}: {}", report.reason, report.message)
     }
 
-    /// Whether every pod is ready and runs what is published, and the rollout is over.
+    /// Whether the rollout is over, and every pod is ready with the published values.
     pub(super) fn is_delivered(&self) -> bool {
         let live = self.live().data;
         let runs_live = self.workloads.iter().all(|fake| {

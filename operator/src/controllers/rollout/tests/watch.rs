@@ -1,4 +1,4 @@
-//! Watches of workloads that read over HTTP.
+//! Tests of `spec.watch`, which monitors workloads that read over HTTP.
 
 use super::simulation::{DEADLINE, OWN_PATH, PARENT_PATH, Prometheus, World};
 use super::workloads::{BAD, ERRORS, FLAPS, HANGS};

@@ -1,4 +1,4 @@
-//! A model of Kubernetes' workload controllers and of the kubelet, in steps of one second.
+//! Simulates Kubernetes' workload controllers and the kubelet, in steps of one second.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,19 @@ use jiff::Timestamp;
 
 use crate::controllers::rollout::facts::{ContainerExit, Pod, PodState, Workload};
 
-/// Containers exit at once.
+/// A value that makes containers exit immediately.
 pub(super) const BAD: &str = "bad";
-/// Only those of the main stage do.
+/// Like `BAD`, but only in the main stage.
 pub(super) const BAD_IN_MAIN: &str = "bad-in-main";
-/// They exit after 7 s, which is within a soak.
+/// A value that makes containers exit after 7 s, within a soak.
 pub(super) const SLOW: &str = "slow";
-/// They exit after 35 s, which is after both soaks.
+/// A value that makes containers exit after 35 s, after both soaks.
 pub(super) const LATE: &str = "late";
-/// They never become ready.
+/// A value with which containers never become ready.
 pub(super) const HANGS: &str = "hangs";
-/// They lose readiness every few seconds.
+/// A value with which containers lose readiness every few seconds.
 pub(super) const FLAPS: &str = "flaps";
-/// They run, and raise the error rate.
+/// A value with which containers run but raise the error rate.
 pub(super) const ERRORS: &str = "errors";
 
 pub(super) type Values = BTreeMap<String, String>;
@@ -34,15 +34,15 @@ pub(super) struct FakePod {
     restart: Option<String>,
     pub(super) values: Values,
     created: i64,
-    /// When its container last started; none while it has no node.
+    /// When the container last started; `None` while the pod is unscheduled.
     started: Option<i64>,
     pub(super) is_ready: bool,
     was_ready: bool,
     changed: i64,
     exits: usize,
-    /// When the run that last exited began.
+    /// When the most recently exited run started.
     exited_run: i64,
-    /// It is unready until then, whatever its values are.
+    /// Forces the pod to be unready until this second, regardless of its values.
     pub(super) unready_until: i64,
 }
 
@@ -52,7 +52,7 @@ impl FakePod {
     }
 }
 
-/// Something that keeps new pods from running.
+/// A fault that keeps new pods from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SchedulingFault {
     Quota,
@@ -62,18 +62,18 @@ pub(super) enum SchedulingFault {
 pub(super) struct FakeWorkload {
     pub(super) name: WorkloadRef,
     pub(super) config_map: &'static str,
-    /// All but the counts and the pods.
+    /// The workload's fields other than its counts and pods.
     pub(super) spec: Workload,
     pub(super) pods: Vec<FakePod>,
     pub(super) restarts: usize,
-    /// Its pods crash whatever their values are.
+    /// Whether the pods crash regardless of their values.
     pub(super) is_broken: bool,
     pub(super) fault: Option<SchedulingFault>,
-    /// A policy denies its restart.
+    /// Whether a policy denies restarting this workload.
     pub(super) is_denied: bool,
-    /// Its pods read over HTTP, and so follow a change while they run.
+    /// Whether the pods read over HTTP, and so see a change without a restart.
     pub(super) reads_live: bool,
-    /// When a container exited, or was unready after it had been ready, or hung; with the values that it ran.
+    /// The second and values of every container exit, loss of readiness or hang.
     pub(super) incidents: Vec<(i64, Values)>,
     last_uid: usize,
 }
@@ -146,7 +146,7 @@ impl FakeWorkload {
         }
     }
 
-    /// One second, in which `values` are what a container that starts reads.
+    /// Advances one second. A container that starts reads `values`.
     pub(super) fn tick(&mut self, values: &Values, now: i64) {
         let mut pods = std::mem::take(&mut self.pods);
         for pod in &mut pods {
@@ -184,7 +184,7 @@ impl FakeWorkload {
         pod.was_ready |= is_ready;
     }
 
-    /// A StatefulSet waits for every pod, and a `Deployment` only for the new ones.
+    /// Rolls one pod. A `StatefulSet` waits for every pod to be ready, a `Deployment` only for the new ones.
     fn replace_pods(&mut self, now: i64) {
         self.spec.is_observed = true;
         let is_ordered = self.name.kind == WorkloadKind::StatefulSet;

@@ -1,5 +1,5 @@
-//! Whole objects as they came, so that nobody reads them again for their turn. Large ones are not kept, nor is any more once all
-//! together are large: memory must not grow with what people store in their objects.
+//! Caches the raw JSON of watched requests, which saves a read when they are reconciled. Per-object and total size
+//! limits keep memory use independent of what users store.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,25 +8,25 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use confman_crds::PublishRequest;
 use serde_json::value::RawValue;
 
-/// Larger objects are read when their turn comes.
+/// Larger objects are not cached; they are read from the API server when reconciled.
 const MAX_OBJECT_BYTES: usize = 16 << 10;
-/// The same holds for every object that comes while so many bytes are kept.
+/// Limit on the total size of all cached objects.
 const MAX_TOTAL_BYTES: usize = 48 << 20;
 
 static TOTAL_BYTES: AtomicUsize = AtomicUsize::new(0);
 
-/// The JSON of one object. Cheap to clone.
+/// The cached JSON of one `PublishRequest`. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct RawObject(Arc<CountedJson>);
 
-/// Counts among all that are kept for as long as it is.
+/// JSON text whose size counts towards `total_bytes` until it is dropped.
 struct CountedJson {
     text: Box<RawValue>,
     total_bytes: &'static AtomicUsize,
 }
 
 impl RawObject {
-    /// `text`, if there is room for it.
+    /// Caches `text`, or returns `None` if that would exceed a size limit.
     pub(super) fn try_new(text: Box<RawValue>) -> Option<Self> {
         Self::try_with_counter(text, &TOTAL_BYTES)
     }
@@ -37,13 +37,13 @@ impl RawObject {
             return None;
         }
         let counted = CountedJson { text, total_bytes };
-        // What does not fit is dropped at once, and counts no more.
+        // If the total is exceeded, dropping the value subtracts its size again.
         let before = total_bytes.fetch_add(bytes, Ordering::Relaxed);
         let cached = Self(Arc::new(counted));
         (before + bytes <= MAX_TOTAL_BYTES).then_some(cached)
     }
 
-    /// The object; none if it cannot be parsed.
+    /// Returns `None` if the JSON is not a valid `PublishRequest`.
     pub(super) fn parse(&self) -> Option<PublishRequest> {
         serde_json::from_str(self.0.text.get()).ok()
     }

@@ -1,5 +1,6 @@
-//! Adds a stamp key by the agreement of two admins of `/`, who log in to the nodes themselves: the way back where no key is
-//! left that could vouch for the next, or where the one there is cannot be trusted.
+//! Adds a stamp key with the approval of two root admins who log in to the nodes directly.
+//!
+//! This is the recovery path when no current key is left to sign the next one, or the current key cannot be trusted.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;

@@ -1,4 +1,4 @@
-//! Issues an API key. Its text was made by the node that was asked and is shown once; only its hash is here.
+//! Issues an API key. The node that received the request generates the key and shows it once; only its hash is stored.
 
 use crate::access::Action;
 use crate::api_key::ApiKeyRecord;
@@ -36,7 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     Ok(journal.finish(outcome))
 }
 
-/// Whose admins issue and revoke the key.
+/// The namespace whose admins may issue and revoke `key`.
 pub(crate) fn governing_namespace(key: &ApiKeyRecord) -> NamespacePath {
     key.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }

@@ -1,4 +1,4 @@
-//! Adds a stamp key that a current one has signed. Keys overlap, and each has an end.
+//! Registers a stamp key that a current key has signed. Keys overlap during rotation, and each one expires.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

@@ -1,4 +1,4 @@
-//! Ends a stamp key before its time. Its record stays, so the key cannot be registered again.
+//! Retires a stamp key before it expires. Its record is kept, so the key cannot be registered again.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
@@ -27,10 +27,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStam
     if key.not_after < context.time {
         return Ok(StateUpdate::unchanged(outcome));
     }
-    // Later entries can have this entry's time.
+    // One millisecond earlier, because later log entries can have the same time as this one.
     let not_after = Timestamp::from_millis(context.time.as_millis() - 1);
     let mut journal = Journal::new(context);
-    // Under the action for registering: clients of release 0.1 cannot read an audit log with an action that they do not know.
+    // Audited as a registration: release 0.1 clients cannot read an audit log that has an unknown action.
     let reason = format!("retired by {}", order.key_id);
     write_key(&mut journal, &StampKey { not_after, ..key }, &reason);
     Ok(journal.finish(outcome))

@@ -1,4 +1,4 @@
-//! Ends an API key at once. Its name is never given again.
+//! Revokes an API key immediately. Its name can never be reused.
 
 use crate::access::Action;
 use crate::api_key::ApiKeyRecord;

@@ -1,5 +1,6 @@
-//! Changes what can authenticate a person: another admin of `/` must agree, whatever it is. A new alias takes a say away from
-//! a login that was a person of its own, but it also gives the login every right of the person behind it.
+//! Changes the identity settings. Every change needs the approval of a second root admin.
+//!
+//! That includes a new alias: it removes a login's separate vote, but also gives the login all rights of its person.
 
 use crate::access::{Action, Role};
 use crate::apply::StateUpdate;
@@ -30,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentit
     change::open_request(context, Journal::new(context), &caller, &lineage, change)
 }
 
-/// Refuses an identity by which no admin of `/` is a person any more: nobody could agree to another one.
+/// Rejects identity settings under which no root admin counts as a person, since nobody could approve another change.
 fn check_human_admin_remains(root: &Lineage, current: &Identity, desired: &Identity) -> Result<(), Rejection> {
     let roles = root.first().map(|root| &root.settings.governance.roles);
     let admins = || roles.and_then(|roles| roles.get(&Role::Admin)).into_iter().flatten();

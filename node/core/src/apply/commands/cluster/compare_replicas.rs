@@ -1,5 +1,4 @@
-//! Has the replicas compare what they have come to. Nothing changes by it: what is compared is how the entries before were
-//! applied, which the store knows.
+//! Handles the periodic divergence check. It changes no state: the store compares how the earlier entries were applied.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

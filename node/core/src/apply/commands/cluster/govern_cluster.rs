@@ -1,5 +1,5 @@
-//! Changes what governs the cluster as a whole, as a present admin of `/` has asked for in the `ConfmanCluster`: what loosens
-//! waits for another one.
+//! Applies cluster-wide governance from a `ConfmanCluster` stamped by a current root admin. A loosening waits for the
+//! approval of a second one.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -22,7 +22,7 @@ use crate::state::StateView;
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernCluster) -> ApplyResult<StateUpdate, V> {
     let (cluster, stamp) = (context.cluster()?, stamp_digest(&command.stamp));
     if cluster.governance_stamp == Some(stamp) {
-        // What was changed elsewhere since is not taken back by a word that was said before.
+        // This stamp was already applied. Replaying it must not revert changes made through other commands since.
         return Ok(StateUpdate::unchanged(Outcome::ClusterGoverned));
     }
     let last_request = cluster.governance_request.as_ref();
@@ -86,7 +86,7 @@ fn validate_governance<V: StateView>(
     check_delegations(&desired.delegations)?;
     check_settings(context, &with_admins(root, desired))?;
     match &root.claim {
-        // Two objects that say who is in charge would take it from each other.
+        // If two objects both defined the root admins, they would keep overwriting each other.
         Some(claim) if desired.root_admins != before.root_admins => {
             let admins: Vec<String> = before.root_admins.iter().map(ToString::to_string).collect();
             let detail = format!(
@@ -99,8 +99,10 @@ fn validate_governance<V: StateView>(
     }
 }
 
-/// Whether words of `time` would take back what others have changed elsewhere since. The object still has them, and asked for in the
-/// name of who wrote them, they would need one other admin only: nobody of today would have asked.
+/// Returns whether a spec stamped at `time` would revert admins or identity settings that were changed elsewhere since.
+///
+/// The object still has the old values. Requested in their original author's name, they would need only one more admin,
+/// although nobody asks for them now.
 fn reverts_newer_change(
     time: Timestamp,
     desired: &ClusterGovernance,
@@ -113,7 +115,8 @@ fn reverts_newer_change(
     admins || identity
 }
 
-/// Everything that gets looser. Who can log in, and as whom, gives rights whatever changes.
+/// Lists the loosenings from `before` to `after`. An identity change counts as one, since it decides who can log in as
+/// whom.
 fn find_loosenings(before: &ClusterGovernance, after: &ClusterGovernance) -> Vec<Loosening> {
     let admins = after.root_admins.difference(&before.root_admins);
     let admins = admins.map(|admin| Loosening::new(format!("{admin} becomes admin of /")));

@@ -1,4 +1,4 @@
-//! Bootstraps the state: the cluster record, `/` with its admins and workflow floor, the first stamp key. Once.
+//! Bootstraps the state, once: the cluster record, `/` with its admins and workflow floor, and the first stamp key.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ pub(crate) fn apply<V: StateView>(
         .identity
         .validate()
         .map_err(|error| invalid_field("identity", error.to_string()))?;
-    // A cluster begins at version 2 with a preset, and only so.
+    // A cluster that starts at version 2 or later must have an identity preset.
     let version = command.cluster_version();
     if version > 1 && command.identity.preset.is_none() {
         Err(invalid_field("identity", "these settings need a preset"))?;

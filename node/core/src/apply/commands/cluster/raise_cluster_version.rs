@@ -1,4 +1,4 @@
-//! Raises the cluster version: from here on what came with it may be in the log.
+//! Raises the cluster version, which allows the commands and formats of that version in the log.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

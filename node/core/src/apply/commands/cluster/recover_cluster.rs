@@ -1,5 +1,6 @@
-//! Makes a new cluster of what another one has left: a new identity, and no open request, since what was said of those after
-//! the kept entries is lost.
+//! Turns the surviving state of a lost cluster into a new cluster with a new ID.
+//!
+//! All open requests are withdrawn, because any reviews after the last kept log entry are lost.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
@@ -14,7 +15,7 @@ use crate::principal::Principal;
 use crate::proposal::RecoverCluster;
 use crate::state::{Change, StateView};
 
-/// Comment of the withdrawals.
+/// Audit comment on the withdrawals and stamp keys of a recovery.
 const CLUSTER_RECOVERED: &str = "cluster-recovered";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> ApplyResult<StateUpdate, V> {
@@ -66,7 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     }))
 }
 
-/// Nobody has to vouch for them: whoever makes a cluster decides whom it believes.
+/// Trusts `keys` without a signature: the administrator who recovers a cluster decides which keys it accepts.
 fn add_stamp_keys<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,

@@ -1,4 +1,4 @@
-//! Throws the draft of one key away.
+//! Deletes the draft of a key.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;

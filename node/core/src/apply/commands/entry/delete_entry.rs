@@ -1,4 +1,4 @@
-//! Deletes one key directly, only where approval is not required; audited as unreviewed.
+//! Deletes a key without review, if the namespace does not require approval. Audited as unreviewed.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;

@@ -1,4 +1,4 @@
-//! Says something about a key beside its value; what clears `final` or a pin, or replaces values below, is decided by others.
+//! Updates a key's metadata. Clearing `final`, removing a pin or overriding a descendant's value needs approval.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -58,7 +58,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
     Ok(journal.finish(Outcome::EntryDescribed))
 }
 
-/// What a change of `final` does to other namespaces; none if `final` stays.
+/// Computes and validates the effect of changing `final`. Returns `None` if the flag is unchanged.
 fn effect_of_final_change<V: StateView>(
     context: &Context<'_, V>,
     command: &DescribeEntry,

@@ -1,4 +1,4 @@
-//! Notes that a live value is older than its schema allows, and tells the webhooks. Once a version.
+//! Records that a live value is due for rotation under its schema and notifies webhooks, once per version.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, live_digest};

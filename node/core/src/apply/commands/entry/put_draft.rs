@@ -1,4 +1,4 @@
-//! Writes the draft of one key: editors, and everyone who ever wrote to it is remembered.
+//! Writes the draft of a key and records the editor as a contributor, who then cannot approve it.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         live: live.map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
-    // A draft may break the schema; a secret may not be written down all the same.
+    // A draft may violate the schema, but must still not store a secret in plain text.
     let rules = current_rules(context, &target, command.verdict.as_ref())?;
     check_protected(&rules, &command.key, &command.value)?;
     let previous_digest = current.as_ref().map(|draft| draft.value.digest());
@@ -47,7 +47,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         Some(draft) => (draft.author, draft.contributors),
         None => (caller.principal().clone(), BTreeSet::new()),
     };
-    // The login as well, so that an alias that is taken away later opens no door.
+    // Record the login too, so that removing an alias later does not let the author approve.
     contributors.extend([caller.principal().clone(), caller.login.clone()]);
     if contributors.len() > Draft::MAX_CONTRIBUTORS {
         let limit = Draft::MAX_CONTRIBUTORS;

@@ -1,4 +1,4 @@
-//! Writes one key directly, only where approval is not required; audited as unreviewed.
+//! Writes a key without review, if the namespace does not require approval. Audited as unreviewed.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -59,7 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     publish_unreviewed(context, (&caller, &target), new, (live.as_ref(), WriteKind::DIRECT))
 }
 
-/// How a version without review is audited and told.
+/// How an unreviewed write appears in the audit log and in webhooks.
 pub(crate) struct WriteKind {
     pub(crate) action: AuditAction,
     pub(crate) event: WebhookEvent,
@@ -67,7 +67,7 @@ pub(crate) struct WriteKind {
 }
 
 impl WriteKind {
-    /// By a direct write or deletion.
+    /// A direct write or deletion, as opposed to a rollback.
     pub(crate) const DIRECT: Self = Self {
         action: AuditAction::ConfigUnreviewed,
         event: WebhookEvent::Published,
@@ -75,7 +75,7 @@ impl WriteKind {
     };
 }
 
-/// Refuses direct writes where approval is required.
+/// Rejects direct writes if the namespace requires approval.
 pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespacePath) -> Result<(), Rejection> {
     if effective_workflow(iter_lineage(lineage)).require_approval {
         return Err(Rejection::ApprovalRequired {
@@ -86,7 +86,7 @@ pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespaceP
     Ok(())
 }
 
-/// Refuses a write whose caller saw something else than `present`.
+/// Checks an `If-Match` or `If-None-Match` precondition against the `current` digest.
 pub(crate) fn check_precondition(expected: Precondition, current: Option<Digest>) -> Result<(), Rejection> {
     let is_met = match expected {
         Precondition::Any => true,
@@ -101,7 +101,7 @@ pub(crate) fn check_precondition(expected: Precondition, current: Option<Digest>
     }
 }
 
-/// Publishes without review, and says so.
+/// Publishes `new` without review, unless a freeze applies, and records the audit event and webhook deliveries.
 pub(crate) fn publish_unreviewed<V: StateView>(
     context: &Context<'_, V>,
     (caller, target): (&Caller, &ValidationTarget<'_>),
@@ -123,7 +123,6 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     Ok(journal.finish(written_outcome(&version)))
 }
 
-/// The answer that names `version`.
 pub(crate) fn written_outcome(version: &VersionHead) -> Outcome {
     Outcome::EntryWritten {
         version: version.number,

@@ -1,5 +1,5 @@
-//! Goes back to an earlier version: a new version with the old bytes, at once where the namespace allows it, else by a
-//! publish request.
+//! Rolls a key back by publishing an earlier value as a new version. The rollback is instant if the namespace allows
+//! that, and opens a publish request otherwise.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
     let mut is_instant = effective_workflow(iter_lineage(&lineage)).allows_instant_rollback();
     let mut effect = None;
-    // A version that is gone is refused below.
+    // A version that is no longer retained is rejected below.
     let version = context
         .view
         .version(&command.namespace, &command.key, command.to_version);

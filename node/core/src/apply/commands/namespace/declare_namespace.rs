@@ -1,4 +1,5 @@
-//! Creates or updates a config namespace: the stamped person must hold the right, and what loosens waits for others.
+//! Creates or updates a config namespace from its `ConfigNamespace` object. The stamped user must be an admin, and a
+//! loosening waits for approval.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{
@@ -40,7 +41,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNam
 fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> ApplyResult<(), V> {
     let current = context.namespace(&command.path)?;
     let in_force = current.as_ref().and_then(|current| current.governance_stamp);
-    // The stamp in force was verified when it came; its key may have ended since, and the rest of the object may still change.
+    // The stamp in force was verified on arrival. Its key may have expired since, and unstamped fields must stay
+    // editable.
     if in_force != Some(stamp_digest(&command.governance)) && !is_awaiting_review(context, command, current.as_deref())?
     {
         context.verify_stamp(&command.governance, |statement| &statement.cluster_id)?;
@@ -60,8 +62,8 @@ fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespac
     Ok(())
 }
 
-/// Whether the stamp opened the request that is waiting for reviews, and so was verified then. Repeating it changes nothing, and
-/// must not fail because its key was retired meanwhile.
+/// Returns whether this stamp opened the pending governance request, and so was verified then. Replaying it is a no-op,
+/// and must not fail because its key has been retired since.
 fn is_awaiting_review<V: StateView>(
     context: &Context<'_, V>,
     command: &DeclareNamespace,
@@ -116,7 +118,8 @@ fn update_existing<V: StateView>(
     Ok(update_unstamped(context, command, current))
 }
 
-/// No word of a person: another object under the same name, or fields that no stamp covers.
+/// Applies a change that has no new stamp, as the operator: an object recreated under the same name, or fields that the
+/// stamp does not cover.
 fn update_unstamped<V: StateView>(
     context: &Context<'_, V>,
     command: &DeclareNamespace,
@@ -140,7 +143,8 @@ fn update_unstamped<V: StateView>(
     journal.finish(outcome)
 }
 
-/// A claim is (Kubernetes namespace, name): an object made again under the same name adopts its path.
+/// Rejects a path that another object claims. Claims compare by Kubernetes namespace and name, so a recreated object
+/// adopts its path.
 fn check_claim_is_free(current: &ConfigNamespace, command: &DeclareNamespace) -> Result<(), Rejection> {
     let claim = &command.claim;
     match &current.claim {
@@ -154,13 +158,13 @@ fn check_claim_is_free(current: &ConfigNamespace, command: &DeclareNamespace) ->
     }
 }
 
-/// The last word counts: an older one, perhaps laxer, cannot be said again by whoever has kept it.
+/// Rejects a stale stamp, so that an older and perhaps laxer spec cannot be replayed.
 ///
-/// - Where a stamp is in force, the next one names it. Whatever else changes the settings ends it: nothing names it any more.
-/// - An object that is new to the path does not know the stamp in force, or there is none: its first stamp names none, and is later
-///   than the settings that it changes.
-/// - Of `/` as the bootstrap has left it nobody has said anything yet, so that an object which was there before is not too old.
-///   A path that does not exist is created, and follows nothing.
+/// - If a stamp is in force, the next one must name it as `previous`. Any other change of the settings ends the chain.
+/// - An object that is new to the path names no previous stamp. Its stamp must be later than the current settings.
+/// - Any stamp is late enough for `/` while it is unchanged since bootstrap, so an older object can adopt it.
+///
+/// A path that does not exist yet is created without this check.
 fn check_stamp_is_fresh(current: &ConfigNamespace, command: &DeclareNamespace) -> Result<(), Rejection> {
     let statement = &command.governance.statement;
     let in_force: Option<Digest> = current.governance_stamp;

@@ -1,4 +1,4 @@
-//! Deletes a config namespace that holds nothing any more. Versions stay in the history; their numbers are not used again.
+//! Deletes an empty config namespace. Its versions stay in the history, and their numbers are never reused.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -43,7 +43,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     }))
 }
 
-/// Refuses to delete the first namespace of `lineage` where something is in it, or would get looser.
+/// Rejects the deletion of the first namespace of `lineage` if it is not empty, or if deleting it would loosen
+/// governance.
 pub(crate) fn check_deletable<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
@@ -54,7 +55,8 @@ pub(crate) fn check_deletable<V: StateView>(
     Ok(check_loosens_nothing(context, namespace, lineage)?)
 }
 
-/// What the namespace asks for beyond its ancestors would be gone, for its history and for whoever makes it again.
+/// Rejects the deletion if the namespace is stricter than its ancestors. Those rules would be lost for its history and
+/// for a namespace recreated at the same path.
 fn check_loosens_nothing<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
@@ -63,10 +65,10 @@ fn check_loosens_nothing<V: StateView>(
     let ancestors = lineage.get(1..).unwrap_or(&[]);
     let mut last = namespace.clone();
     if let Some(workflow) = &mut last.settings.governance.workflow {
-        // It keeps only what is below from rolling back at once, and nothing is.
+        // This setting only stops descendants from rolling back instantly, and there are none.
         workflow.rollback = None;
     }
-    // Nothing is left for its rollouts to protect.
+    // An empty namespace has nothing left for its rollout safeguards to protect.
     last.settings.labels.clear();
     let inherited = NamespaceSettings::from_governance(Governance::inherited());
     let loosened = rules::find_loosenings(context, &last, &inherited, ancestors)?;

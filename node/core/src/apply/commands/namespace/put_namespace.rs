@@ -1,4 +1,4 @@
-//! Creates or updates a config namespace in the name of an authenticated caller.
+//! Creates or updates a config namespace for a caller authenticated over HTTP.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -31,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
             owner: claim.to_string(),
         })?;
     }
-    // To ask for what is in force takes back what was asked for and not granted.
+    // With a governance request on record, resubmitting the current settings is not a no-op: it withdraws that request.
     if current.settings == command.settings && current.governance_request.is_none() {
         authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
@@ -39,7 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
     change::update(context, &desired, &lineage)
 }
 
-/// Refuses a change whose caller saw another revision than `actual`.
+/// Optimistic concurrency check: rejects the change if `expected` is set and differs from `actual`.
 pub(crate) fn check_revision(what: &str, actual: u64, expected: Option<u64>) -> Result<(), Rejection> {
     match expected {
         Some(expected) if expected != actual => Err(Rejection::RevisionMismatch {

@@ -1,4 +1,4 @@
-//! Stores the next revision of a schema. Nothing holds by it until a namespace binds it.
+//! Stores the next revision of a schema. The revision has no effect until a namespace binds it.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -17,7 +17,7 @@ use super::put_namespace::check_revision;
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.path)?;
     check_schema_length(context, "schema", &command.text)?;
-    // A schema belongs to the admins of the namespace at its path, or of the nearest one above.
+    // A schema belongs to the admins of the namespace at its path, or of the nearest ancestor.
     let lineage = context.lineage(&command.path)?;
     authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
     let last = context

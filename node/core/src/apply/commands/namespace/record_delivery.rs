@@ -1,4 +1,4 @@
-//! Records one try to deliver a webhook: when the next one is due, or that none is.
+//! Records one webhook delivery attempt, and schedules the retry or removes the finished delivery.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
@@ -13,7 +13,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecordDeli
         .view
         .delivery(&command.delivery_id)
         .map_err(ApplyError::Storage)?;
-    // A repeat, or the word of a sender that was deposed in between: counted already.
+    // Already counted: this is a duplicate, or the report of a former leader.
     let Some(delivery) = delivery.filter(|delivery| delivery.attempts == command.attempt) else {
         return Ok(StateUpdate::unchanged(Outcome::DeliveryRecorded));
     };

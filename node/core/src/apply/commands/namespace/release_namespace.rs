@@ -1,5 +1,5 @@
-//! Frees the claim of a `ConfigNamespace` object that is gone. Settings and values stay, but for an empty namespace that
-//! was to go with its object.
+//! Releases the claim of a deleted `ConfigNamespace` object. Settings and values are kept, unless the namespace is
+//! empty and set to be deleted with its object.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
@@ -40,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
         journal.record(event.change(rules::deletion_audit_change(&namespace.settings)));
         return Ok(journal.finish(outcome));
     }
-    // `updated_at` stays: it is the time of the settings, and a stamp that follows them must be later.
+    // Keep `updated_at`: it dates the settings, and the next stamp must be later than it.
     journal.put(Change::PutNamespace(Box::new(crate::namespace::ConfigNamespace {
         claim: None,
         revision: context.position.index,
@@ -52,7 +52,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     Ok(journal.finish(outcome))
 }
 
-/// Whether nothing would be lost with the namespace, and nothing get looser.
+/// Returns whether deleting the namespace would lose no data and loosen no governance.
 fn is_deletable<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<bool, V> {
     match check_deletable(context, &Actor::new(Principal::operator()), &context.lineage(path)?) {
         Ok(()) => Ok(!path.is_root()),

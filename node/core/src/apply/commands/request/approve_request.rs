@@ -1,4 +1,5 @@
-//! Counts one person's approval; the last one needed publishes, unless it waits for a publisher or a hold, or its base has moved.
+//! Records one person's approval. The last required approval also publishes the request, unless it waits for a
+//! publisher, a schedule or a freeze. A request whose base has changed is superseded instead.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
@@ -51,7 +52,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     journal.record(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let is_ready = approvals.are_enough() && !waits_for_publisher;
-    // Governance waits only if it changes frozen values: lifting a freeze is governance too.
+    // A governance request is held only if it changes frozen values, because lifting a freeze is a governance change
+    // too.
     let hold = request
         .spec()
         .and_then(|_| Hold::find(request.terms.publish_at, &lineage, context.time));

@@ -1,4 +1,4 @@
-//! Opens a publish request in the name of an authenticated caller, who must be editor.
+//! Opens a publish request for a caller authenticated over HTTP, who must be an editor.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         change.operation == Operation::Put && change.value.is_none() && change.draft.is_none()
     };
     if let Some(change) = command.spec.change_refs().find(is_empty) {
-        // Who says nothing of the value means the draft as it was then, and there was none.
+        // A `Put` without a value refers to the key's draft at proposal time, and there was none.
         Err(Rejection::DraftNotFound {
             namespace: command.namespace.clone(),
             key: change.key.clone(),
@@ -35,7 +35,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
     };
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Submit, &lineage, &command.namespace)?;
-    // A dry run is how a change for the other channel is checked.
+    // Clients use a dry run over HTTP to check a change that they will submit through Kubernetes.
     if !context.is_dry_run {
         check_channel(&lineage, &caller, is_managed_from(&lineage, &caller))?;
     }
@@ -58,14 +58,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
     )
 }
 
-/// What is tried again shares a key with the new request, and is over without having been published.
+/// Checks that the resubmitted request shares a key with the new one and was closed without being published.
 fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> ApplyResult<(), V> {
     let Some(id) = &command.resubmits else {
         return Ok(());
     };
     let earlier = context.request(id)?;
     if earlier.namespace != command.namespace {
-        // The caller may know nothing of it, not even that it is there.
+        // The caller may not be allowed to know that a request in another namespace exists.
         Err(Rejection::RequestNotFound { request_id: id.clone() })?;
     }
     let keys: BTreeSet<_> = earlier

@@ -1,4 +1,4 @@
-//! Publishes what enough people have approved, where the namespace waits for a publisher. Everything is looked at again.
+//! Publishes an approved request in a namespace with manual publishing. Base, approvals and schemas are checked again.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;

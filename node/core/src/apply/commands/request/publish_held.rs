@@ -1,6 +1,7 @@
 //! Publishes an approved request at its `publishAt` or after a freeze. Base, approvers and schemas are checked again.
 //!
-//! A request that fails them ends. Left open, it would be published at a time that nobody chose, once it fits again.
+//! A request that fails these checks is superseded. Left open, it would be published at an arbitrary later time, as
+//! soon as it passed them again.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -29,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     match publish_if_due(context, request.clone(), &lineage, command) {
-        // After an outdated verdict the leader validates again.
+        // On `VerdictOutdated` the request stays open, and the leader validates it again.
         published @ (Ok(_) | Err(ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => {
             published
         }
@@ -50,7 +51,8 @@ fn publish_if_due<V: StateView>(
     let effect = effect.as_ref();
     let is_frozen = is_frozen(context, effect)?;
     if let Some(frozen) = effect.filter(|_| is_frozen) {
-        // Only the verdict may know of the frozen namespace. Once recorded, reviewers see it and the leader waits for it.
+        // The frozen namespace may appear only in the verdict. Record it, so that reviewers see it and the leader waits
+        // for it.
         let before = request.clone();
         request.raise_requirements(frozen, context.cluster()?);
         let mut journal = Journal::new(context);
@@ -81,9 +83,12 @@ fn publish_if_due<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Names keys and rules but no value, since webhooks get it too. It is stored, so it does not use the rejection's own
-/// message, which a later release may reword.
-#[expect(clippy::wildcard_enum_match_arm, reason = "publishing is refused in few ways")]
+/// Describes `rejection` for the request's history. It names keys and rules but never a value, since webhooks receive
+/// it too. It is stored, so it avoids the rejection's own message, which a later release may reword.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "only a few rejections can occur when publishing"
+)]
 fn describe_rejection(rejection: &Rejection) -> String {
     let list = |found: Vec<String>| found.join(", ");
     match rejection {
@@ -109,6 +114,7 @@ fn describe_rejection(rejection: &Rejection) -> String {
     }
 }
 
+/// Closes a held request that cannot be published, marking it as superseded.
 fn supersede_held<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
@@ -125,7 +131,7 @@ fn supersede_held<V: StateView>(
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
     journal.record(event.for_request(&request).comment(Some(&note)));
-    // Nobody is waiting for an answer, so this is how people learn of it.
+    // No client is waiting for a response, so the webhook is how people learn of the failure.
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

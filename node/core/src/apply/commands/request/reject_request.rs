@@ -1,4 +1,4 @@
-//! One person's rejection ends a request; also that of someone who approved it before.
+//! Rejects a request. One rejection is final, even from a reviewer who approved earlier.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

@@ -1,4 +1,4 @@
-//! Opens a publish request from a `PublishRequest` object: the stamped person must be editor.
+//! Opens a publish request from a `PublishRequest` object. The stamped user must be an editor.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -55,7 +55,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
     Ok(update)
 }
 
-/// The same submission again changes nothing; the same id with other content is refused.
+/// Handles a request ID that already exists: an identical submission is a no-op, and different content is rejected.
 fn handle_duplicate(command: &SubmitRequest, existing: PublishRequest) -> Result<StateUpdate, Rejection> {
     let statement = &command.requester.statement;
     let same_object = existing.object.as_ref().is_some_and(|object| {
@@ -89,7 +89,7 @@ fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) 
     }
 }
 
-/// The path that the referenced `ConfigNamespace` object, in the request's own Kubernetes namespace, has declared.
+/// Resolves `namespaceRef` to the path claimed by that `ConfigNamespace` object in the request's Kubernetes namespace.
 fn claimed_path<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> ApplyResult<NamespacePath, V> {
     let kubernetes_namespace = &command.requester.statement.kubernetes_namespace;
     let name = &command.spec.namespace_ref;

@@ -1,4 +1,4 @@
-//! Undoes a published request for its requester or a publisher, who needs nobody else within its undo window.
+//! Undoes a published request for its requester or a publisher. Within the undo window this needs no approval.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

@@ -1,4 +1,4 @@
-//! Ends an open request without a decision: its requester says so, or its object is gone.
+//! Closes an open request without a decision, because its requester withdrew it or its object was deleted.
 
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
@@ -12,13 +12,13 @@ use crate::publish_request::{Decision, PublishRequest, RequestState};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 
-/// Comment of the event when nobody withdrew the request by hand.
+/// Audit comment on a withdrawal caused by the deletion of the `PublishRequest` object.
 const OBJECT_DELETED: &str = "object-deleted";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
     let mut request = context.request(&command.request_id)?;
     let (caller, comment) = match &command.cause {
-        // The courier says so, and ends nothing that came by no object.
+        // This cause rests on the operator's word alone, so it cannot close requests that have no object.
         WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid_field(
             "cause",
             "this request was not submitted through a Kubernetes object",
@@ -50,7 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
         RequestState::PendingReview | RequestState::Approved => {}
         RequestState::Withdrawn => return Ok(unchanged(request)),
         state @ (RequestState::Published | RequestState::Rejected | RequestState::Superseded) => match command.cause {
-            // An object may be deleted at any time; what was decided stays.
+            // An object may be deleted at any time; that does not change a finished request.
             WithdrawCause::ObjectDeleted => return Ok(unchanged(request)),
             WithdrawCause::ByRequester(_) | WithdrawCause::ByActor(_) => Err(Rejection::RequestNotPending { state })?,
         },
@@ -60,7 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Whether the person behind `caller` has asked: an alias may have become known since.
+/// Returns whether `caller` is the requester under the current aliases, which may be newer than the request.
 fn is_requester<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,

@@ -1,4 +1,4 @@
-//! The kinds of episodes, and how often each is picked.
+//! The kinds of episode and their relative frequencies.
 
 use confman_core::publish_request::RequestState;
 use proptest::prelude::RngExt as _;
@@ -173,7 +173,7 @@ impl Generator {
         }
     }
 
-    /// Replaces a value that the schemas of `path` refuse, if there is one, and undoes that.
+    /// Replaces a value that violates the schemas of `path`, if there is one, then undoes the replacement.
     fn repair_and_undo(&mut self, path: Path) {
         let (schemas, view) = (self.state.schemas(path), self.state.view(path));
         let is_invalid = |key: &Key| schemas.iter().any(|schema| violates(schema, &view, key));
@@ -201,7 +201,7 @@ impl Generator {
         }
     }
 
-    /// One of the last requests that published values.
+    /// Picks one of the last four requests that published values.
     fn published_request(&mut self) -> Option<String> {
         let published = self.requests.iter().rev().filter(|id| {
             let request = &self.oracle.requests[*id];
@@ -259,7 +259,7 @@ impl Generator {
         self.submit_computed(path, edits.collect(), basis);
     }
 
-    /// Submits a revert or a restore. Sometimes another change of the namespace overtakes it.
+    /// Submits a revert or restore, and sometimes publishes a competing change before reviewing it.
     fn submit_computed(&mut self, path: Path, edits: Vec<(Key, Edit)>, basis: Basis) {
         if edits.is_empty() {
             return;
@@ -285,7 +285,7 @@ impl Generator {
         self.perform_and_review(&Action::SetFinal(path, key, !self.state.entry(path, key).is_final));
     }
 
-    /// Deletes a final key above `path`, gives `path` its own value, and brings the final one back by some route.
+    /// Deletes a final key in the parent, gives `path` its own value, then restores the final key by a random route.
     fn revive_final(&mut self, path: Path) {
         let (key, above) = (self.key, self.state.parent(path));
         let (first, own) = (self.random_value(), self.random_value());
@@ -345,7 +345,7 @@ impl Generator {
             governance["workflow"] = self.workflow(path);
         }
         governance["inherit"] = json!(!self.chance(10));
-        // Some settings are refused at creation, and must be requested afterwards.
+        // Some settings are rejected at creation and must be requested afterwards.
         self.perform_and_review(&Action::Govern(path, governance.clone()));
         if !self.state.exists(path) {
             self.perform_and_review(&Action::Govern(path, json!({})));
@@ -357,7 +357,7 @@ impl Generator {
         self.govern(path, governance);
     }
 
-    /// Changes some governance fields of a namespace that exists.
+    /// Updates some governance fields of `path`, if it exists.
     fn govern(&mut self, path: Path, fields: Value) {
         if let Some(current) = self.state.namespaces.get(path) {
             let governance = merged(current.governance.clone(), fields);

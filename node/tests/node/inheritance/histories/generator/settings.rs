@@ -9,7 +9,7 @@ use super::{Generator, MINUTE};
 use crate::inheritance::tree::schema;
 
 impl Generator {
-    /// A workflow that respects the floor of the ancestors. Deeper namespaces tend to be stricter.
+    /// Generates a workflow at least as strict as the ancestors'. Deeper namespaces tend to be stricter.
     pub(super) fn workflow(&mut self, path: Path) -> Value {
         let floor = (path != "/").then(|| self.state.policy(self.state.parent(path)));
         let is_reviewed = floor.as_ref().is_some_and(|floor| floor.requires_approval)

@@ -12,7 +12,7 @@ use super::super::model::{KEYS, PATHS, State};
 use super::super::violations::{Violation, new_violations};
 use super::{Authority, CheckResult, Step, TrackedRequest, comparable_namespaces};
 
-/// Both views are evaluated with the schemas that apply afterwards, so binding a schema adds no violation.
+/// Evaluates the old and new views with the new schemas, so that binding a schema never counts as adding a violation.
 pub(super) fn check_schemas(step: &Step<'_>, authority: Authority<'_>, cases: &mut BTreeSet<String>) -> CheckResult {
     for path in comparable_namespaces(step) {
         let (before, after) = (step.before.view(path), step.after.view(path));
@@ -60,7 +60,7 @@ pub(super) fn check_stored_secrets(step: &Step<'_>, cases: &mut BTreeSet<String>
     Ok(())
 }
 
-/// The log keeps even a command that is refused, so the leader must have encrypted its secrets.
+/// Checks that the leader encrypted the command's secrets, since the log retains even rejected commands.
 pub(in super::super) fn check_proposal(state: &State, command: &Command) -> CheckResult {
     if let Command::PutEntry(put) = command {
         check_encrypted(state, put.namespace.as_str(), put.key.as_str(), Some(&put.value))?;
@@ -74,7 +74,7 @@ pub(in super::super) fn check_proposal(state: &State, command: &Command) -> Chec
     Ok(())
 }
 
-/// Fails for a plain secret. Returns whether the value is a secret that the namespace's own schemas do not mark.
+/// Fails if a secret is stored in plain text. Returns whether only a descendant's schema marks the key as secret.
 fn check_encrypted(state: &State, path: &str, key: &str, value: Option<&ConfigValue>) -> Result<bool, String> {
     let path = PATHS.into_iter().find(|it| *it == path).expect("a known path");
     let key = KEYS.into_iter().find(|it| *it == key).expect("a known key");

@@ -1,4 +1,4 @@
-//! Each situation of a cluster that works, and what is changed in it.
+//! Tests of the changes planned for a running cluster: scaling, rolling updates, lost nodes and volumes.
 
 use confman_api::ids::ClusterId;
 use confman_api::internal::{BackupStatus, MemberRole, MemberStatus, NodeStatus};
@@ -17,7 +17,6 @@ use crate::controllers::cluster::resources::settings::{self, SETTINGS_ANNOTATION
 use crate::names::ClusterNames;
 use crate::node_client::clients::NodeAddress;
 
-/// Index of the last entry of everybody's log.
 const LAST_LOG_INDEX: u64 = 5000;
 
 fn member(ordinal: usize, role: MemberRole) -> MemberStatus {
@@ -29,7 +28,7 @@ fn member(ordinal: usize, role: MemberRole) -> MemberStatus {
     }
 }
 
-/// What the node `ordinal` of a cluster says whose first `members` nodes vote; the first one leads.
+/// Returns the status of node `ordinal` in a cluster whose first `members` nodes vote and whose node 0 leads.
 fn node_status(ordinal: usize, members: usize) -> NodeStatus {
     let role = |ordinal| {
         if ordinal == 0 {
@@ -58,7 +57,7 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
     }
 }
 
-/// A cluster that does well: `members` vote, `wanted` are wanted, and a pod runs for each of both.
+/// Returns a healthy cluster with `members` voters, `desired` replicas, and a running pod for each of either.
 pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     let count = members.max(desired);
     let mut observed = starting_cluster();
@@ -94,13 +93,12 @@ pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     observed
 }
 
-/// The same with something else about it.
+/// Returns `observed` after applying `change` to it.
 pub(crate) fn modified(mut observed: Observed, change: impl FnOnce(&mut Observed)) -> Observed {
     change(&mut observed);
     observed
 }
 
-/// The nodes of these ordinals do not answer.
 fn with_unreachable(mut observed: Observed, ordinals: &[usize]) -> Observed {
     for ordinal in ordinals {
         observed.node_statuses[*ordinal] = None;
@@ -108,7 +106,7 @@ fn with_unreachable(mut observed: Observed, ordinals: &[usize]) -> Observed {
     observed
 }
 
-/// A claim without a storage class.
+/// Returns a claim without a storage class.
 pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ObservedClaim {
     ObservedClaim {
         requested: requested.to_owned(),
@@ -120,7 +118,7 @@ pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ObservedClaim {
     }
 }
 
-/// Pods of these ordinals were made with earlier settings.
+/// Marks the pods with these ordinals as created from an earlier spec.
 fn with_outdated_pods(observed: Observed, ordinals: &[usize]) -> Observed {
     modified(observed, |observed| {
         for ordinal in ordinals {
@@ -317,7 +315,7 @@ fn unused_volumes_are_recreated_to_match_spec() {
         size: size.to_owned(),
         storage_class_name: class.map(str::to_owned),
     };
-    // Three claims without a volume, of which the first has one by now.
+    // Three claims, of which only the first is bound.
     let with_storage = |desired: Storage, template: &Storage, claims: &Storage| {
         let mut observed = modified(running_cluster(3, 3), |observed| {
             (observed.node_statuses, observed.cluster.spec.storage) = (vec![None; 3], desired);
@@ -353,7 +351,7 @@ fn unused_volumes_are_recreated_to_match_spec() {
         });
         pods.collect::<Vec<_>>()
     };
-    // What is on a volume is known once its node answers.
+    // A bound volume is known to be empty only once its node responds.
     let corrected = with_storage(fast.clone(), &fast, &typo);
     assert_eq!(renewed(&corrected), ["demo-1", "demo-2"]);
     let empty = modified(corrected.clone(), |observed| {

@@ -1,4 +1,4 @@
-//! Each way to lose members, what is said about it, and what a consent brings.
+//! Tests of quorum loss reporting and of the consent to a recovery.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::controllers::cluster::model::NodeLoss;
 use crate::controllers::cluster::plan::change::tests::{claim, modified, running_cluster};
 use crate::runtime::conditions;
 
-/// Three members of which `silent` have not answered for a minute.
+/// Returns a three-member cluster in which the given nodes have been unreachable for a minute.
 fn with_unreachable(ordinals: &[usize]) -> Observed {
     modified(running_cluster(3, 3), |observed| {
         for ordinal in ordinals {
