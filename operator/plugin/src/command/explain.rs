@@ -164,7 +164,9 @@ fn history_lines(status: &PublishRequestStatus) -> Vec<String> {
 
 fn render(explanation: &Explanation) -> String {
     let Explanation { why, facts, next } = explanation;
-    let mut text = format!("{BOLD}{}{BOLD:#}\n", sanitize(why).replace("..", "."));
+    // `explain` ends the sentence with a full stop, which is redundant after a quoted message that has its own.
+    let why = why.strip_suffix('.').filter(|rest| rest.ends_with('.')).unwrap_or(why);
+    let mut text = format!("{BOLD}{}{BOLD:#}\n", sanitize(why));
     for fact in facts {
         // Writing to a string does not fail.
         let _ = writeln!(text, "  {}", sanitize(fact));
@@ -191,6 +193,17 @@ mod tests {
         assert!(why.contains("1 of 1 approvals; an admin of the namespace"), "{why}");
         let table = crate::request::table(&[request], jiff::Timestamp::UNIX_EPOCH);
         assert!(table.contains("1 of 1, with an admin"), "{table}");
+    }
+
+    #[test]
+    fn quoted_message_keeps_its_dots_and_ends_the_sentence_once() {
+        for (comment, shown) in [("use 1..5", "use 1..5."), ("no.", "no."), ("wait...", "wait...")] {
+            let stalled = json!({"type": "Stalled", "status": "True", "reason": "Rejected", "message": comment,
+                "lastTransitionTime": "2026-01-02T03:04:05Z"});
+            let (request, _) = example(&json!({"state": "Rejected", "conditions": [stalled]}));
+            let text = render(&explain(&request));
+            assert!(text.contains(&format!("has ended: {shown}{BOLD:#}\n")), "{text}");
+        }
     }
 
     #[test]
