@@ -6,13 +6,18 @@ pub(crate) mod cluster { pub use crate::cluster::membership as upkeep; }
 pub(crate) mod cluster_network { pub use crate::cluster::network::DeliveryError as Lost; }
 pub(crate) mod faults { pub use crate::faults::{FAULT_COUNTERS as FAULTS, FaultInjector as Faults, clear_faults as mend}; }
 pub(crate) mod invariants { pub use crate::invariants::{FinalState as Ending, all_invariants as every_invariant}; }
-pub(crate) mod root { pub use crate::{membership as upkeep, mutation as planted}; }
+pub(crate) mod root {
+    pub use confman_replication::settings;
+    pub use crate::{cluster::{membership as upkeep, network}, mutation as planted};
+    pub mod types { pub use crate::{model::*, state::Raft}; }
+}
 pub(crate) mod model { pub use crate::model::{Consistency as Freshness, EntryResult as Answer, KeyPath as Place, ProposalPayload as Proposed, ReadResult as Read, log_position as position_of}; }
 pub(crate) mod mutation { pub use crate::mutation::{Mutation as Mistake, enable_mutation as plant}; }
-pub(crate) mod reader { pub use crate::reader::{Consistency as Freshness, KeyPath as Place, ReadResult as Read}; }
+pub(crate) mod reader { pub use crate::model::{Consistency as Freshness, KeyPath as Place, ReadResult as Read}; }
+pub(crate) mod record { pub use crate::model::{AppliedEntry, Event}; }
 pub(crate) mod run { pub use crate::run::run_scenario as play; }
 pub(crate) mod runtime { pub use crate::runtime::{GLOBAL_OWNER as WORLD, StallError as Stalled, TaskPanic as Panicked}; }
-pub(crate) mod state { pub use crate::state::SharedState as Visible; }
+pub(crate) mod state { pub use crate::{model::StoredState, state::SharedState as Visible}; }
 pub(crate) mod volume { pub use crate::volume::LostWrites as Lost; }
 pub(crate) mod writer { pub use crate::writer::WriteOutcome as Attempt; }
 
@@ -26,6 +31,7 @@ mod methods {
     use crate::model::{KeyPath, Member, NodeId, ReadResult, StoredState};
     use crate::mutation::Mutation;
     use crate::record::Record;
+    use crate::run::Report;
     use crate::state::{SharedState, StateMachine};
     use rand::rngs::SmallRng;
     use std::collections::BTreeMap;
@@ -56,6 +62,9 @@ mod methods {
     }
     impl Record {
         pub fn end(&self, final_state: &FinalState) { self.check_final_state(final_state); }
+    }
+    impl Report {
+        pub fn count(&self, name: &str) -> u64 { self.counts.get(name).copied().unwrap_or(0) }
     }
     impl StateMachine {
         pub fn visible(&self) -> SharedState { self.shared_state() }

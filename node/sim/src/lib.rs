@@ -21,18 +21,4 @@ pub mod state;
 pub mod volume;
 pub mod writer;
 
-// Import paths of release 0.1.0, kept for compatibility.
 pub use self::compat::root::*;
-#[doc(hidden)]
-pub use cluster::{membership, network};
-#[doc(hidden)]
-pub use confman_replication::settings;
-#[doc(hidden)]
-pub mod types {
-    pub use self::{
-        Consistency as Freshness, EntryResult as Answer, KeyPath as Place, ProposalPayload as Proposed,
-        ReadResult as Read, log_position as position_of,
-    };
-    pub use crate::model::*;
-    pub use crate::state::Raft;
-}

@@ -11,9 +11,7 @@ use openraft::async_runtime::WatchReceiver as _;
 use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
 pub use crate::compat::reader::*;
-#[doc(hidden)]
-pub use crate::model::{Consistency, KeyPath, ReadResult};
-use crate::model::{NodeId, TypeConfig};
+use crate::model::{Consistency, KeyPath, NodeId, ReadResult, TypeConfig};
 use crate::mutation::{Mutation, is_enabled};
 use crate::runtime::{now, timeout};
 use crate::writer::TIMEOUTS;

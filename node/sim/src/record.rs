@@ -9,10 +9,9 @@ use std::time::Duration;
 use openraft::EntryPayload;
 use parking_lot::Mutex;
 
+pub use crate::compat::record::*;
 use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
-#[doc(hidden)]
-pub use crate::model::{AppliedEntry, Event};
-use crate::model::{Entry, NodeId};
+use crate::model::{self, Entry, NodeId};
 use crate::runtime;
 
 /// A shared handle to the record of a run.
@@ -46,7 +45,7 @@ impl Record {
     }
 
     /// Records `event` and checks it against every invariant.
-    pub fn add(&self, event: Event) {
+    pub fn add(&self, event: model::Event) {
         let at = runtime::now().since_start();
         self.inner.lock().add(at, event);
     }
@@ -112,7 +111,7 @@ impl Record {
 }
 
 impl Inner {
-    fn add(&mut self, at: Duration, event: Event) {
+    fn add(&mut self, at: Duration, event: model::Event) {
         let mut line = String::new();
         // Writing to a `String` never fails.
         let _ = write!(line, "{:>9.4} {}", at.as_secs_f64(), event.trace_line());
@@ -128,18 +127,18 @@ impl Inner {
         }
         self.invariants = invariants;
         match event {
-            Event::Fault(_) => self.faults.push(line),
-            Event::Applied { member: _, applied } => {
+            model::Event::Fault(_) => self.faults.push(line),
+            model::Event::Applied { member: _, applied } => {
                 self.log.entry(applied.entry.log_id.index).or_insert(applied.entry);
             }
-            Event::Leads { .. }
-            | Event::Promised { .. }
-            | Event::Installed { .. }
-            | Event::Acknowledged { .. }
-            | Event::ReadBegan { .. }
-            | Event::ReadEnded { .. }
-            | Event::Stopped { .. }
-            | Event::Stuck(_) => {}
+            model::Event::Leads { .. }
+            | model::Event::Promised { .. }
+            | model::Event::Installed { .. }
+            | model::Event::Acknowledged { .. }
+            | model::Event::ReadBegan { .. }
+            | model::Event::ReadEnded { .. }
+            | model::Event::Stopped { .. }
+            | model::Event::Stuck(_) => {}
         }
     }
 

@@ -49,13 +49,6 @@ pub struct Report {
     pub trace: u64,
 }
 
-impl Report {
-    /// Returns the counter `name`, or 0 if it was never incremented.
-    pub fn count(&self, name: &str) -> u64 {
-        self.counts.get(name).copied().unwrap_or(0)
-    }
-}
-
 impl fmt::Display for Report {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(formatter, "seed {}", self.seed)?;

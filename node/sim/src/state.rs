@@ -12,10 +12,8 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 pub use crate::compat::state::*;
-#[doc(hidden)]
-pub use crate::model::StoredState;
 use crate::model::{
-    Entry, EntryResult, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, log_position,
+    self, Entry, EntryResult, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, log_position,
 };
 use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;
@@ -29,7 +27,7 @@ const BATCHES_PER_FLUSH: u32 = 8;
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// The in-memory state of a running member, shared with its readers.
-pub type SharedState = Arc<Mutex<StoredState>>;
+pub type SharedState = Arc<Mutex<model::StoredState>>;
 
 /// The simulated `RaftStateMachine`.
 pub struct StateMachine {
@@ -45,7 +43,7 @@ impl StateMachine {
     pub fn open(member: NodeId, volume: Volume, record: Record) -> Self {
         Self {
             member,
-            visible: Arc::new(Mutex::new(StoredState::clone(&volume.state()))),
+            visible: Arc::new(Mutex::new(model::StoredState::clone(&volume.state()))),
             volume,
             record,
             random: runtime::random(),
@@ -80,7 +78,7 @@ impl StateMachine {
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
-    type SnapshotData = Arc<StoredState>;
+    type SnapshotData = Arc<model::StoredState>;
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
@@ -114,18 +112,18 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         }
     }
 
-    async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Arc<StoredState>) -> io::Result<()> {
+    async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Arc<model::StoredState>) -> io::Result<()> {
         if is_enabled(Mutation::SnapshotHalfInstalled) {
             let memory = self.visible.lock().memory.clone();
-            let half = StoredState {
+            let half = model::StoredState {
                 memory,
-                ..StoredState::clone(&snapshot)
+                ..model::StoredState::clone(&snapshot)
             };
             self.volume.write_snapshot(&Arc::new(half));
         }
         runtime::sleep(Duration::from_millis(self.random.random_range(1..400))).await;
         self.volume.write_snapshot(&snapshot);
-        *self.visible.lock() = StoredState::clone(&snapshot);
+        *self.visible.lock() = model::StoredState::clone(&snapshot);
         self.record.count("snapshots installed");
         self.record.add(Event::Installed {
             member: self.member,
@@ -141,12 +139,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 /// Builds a snapshot of the state as it was when the builder was created.
 pub struct SnapshotBuilder {
-    state: Arc<StoredState>,
+    state: Arc<model::StoredState>,
     volume: Volume,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
-    type SnapshotData = Arc<StoredState>;
+    type SnapshotData = Arc<model::StoredState>;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         runtime::sleep(Duration::from_millis(20)).await;
@@ -161,7 +159,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     }
 }
 
-fn to_snapshot(state: Arc<StoredState>) -> Snapshot {
+fn to_snapshot(state: Arc<model::StoredState>) -> Snapshot {
     Snapshot {
         meta: SnapshotMeta {
             last_log_id: state.applied,

@@ -4,17 +4,30 @@
 
 pub(crate) mod backup { pub use crate::backup::BackupContents as Gathered; }
 pub(crate) mod keys { pub use crate::keys::parse_idempotency_by_end as ended_idempotency; }
-pub(crate) mod root { pub use crate::{EntryResult as Answer, FilterAction as Take, PageBudget as Room, RebuildSummary as Rebuilt}; }
+pub(crate) mod root {
+    pub use crate::{EntryResult as Answer, FilterAction as Take, PageBudget as Room, RebuildSummary as Rebuilt};
+    pub mod planted {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Mistake { AcknowledgedBeforeSync, AppliedOutsideTheBatch, LeaderReadsAlone, UnknownCalledRefused, WatchSkipsChanges }
+        impl Mistake {
+            pub const fn name(self) -> &'static str { ["acknowledged-before-sync", "applied-outside-the-batch", "leader-reads-alone", "unknown-called-refused", "watch-skips-changes"][self as usize] }
+        }
+        pub const fn is_planted(_: Mistake) -> bool { false }
+    }
+}
 pub(crate) mod types { pub use crate::types::EntryResult as Answer; }
 
 mod methods {
-    use crate::{Restore, SnapshotInbox, SnapshotManifest, StateReader, StoreStats};
+    use crate::{EncodedProposal, Restore, SnapshotInbox, SnapshotManifest, StateReader, StoreStats};
     use crate::codec::InlineLiveRow;
     use crate::keys::Family;
     use crate::types::NodeId;
     use std::path::PathBuf;
     use std::time::Duration;
 
+    impl EncodedProposal {
+        pub fn is_empty(&self) -> bool { self.as_bytes().is_empty() }
+    }
     impl Family {
         pub fn of(key: &[u8]) -> Self { Self::for_key(key) }
     }

@@ -28,7 +28,6 @@ mod log_store;
 mod model;
 mod open;
 mod options;
-pub mod planted;
 mod rebuild;
 mod record_headers;
 mod recover;

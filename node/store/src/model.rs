@@ -80,11 +80,6 @@ impl EncodedProposal {
     pub fn len(&self) -> usize {
         self.0.len()
     }
-
-    /// Always false for a valid proposal.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
 }
 
 impl fmt::Display for EncodedProposal {

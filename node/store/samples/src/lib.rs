@@ -58,7 +58,7 @@ pub fn time(seconds: i64) -> Timestamp {
     Timestamp::from_millis(1_700_000_000_000 + seconds * 1000)
 }
 
-pub fn text_value(text: &str) -> ConfigValue {
+fn text_value(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("a value")
 }
 

@@ -152,9 +152,11 @@ mod tests {
     /// Returns the request IDs on one page, and the cursor of the next.
     fn page(
         store: &Store,
-        (below, only_open): (&str, bool),
+        below: &str,
+        only_open: bool,
         before: Option<&(u64, RequestId)>,
-        (limit, scan_limit): (usize, usize),
+        limit: usize,
+        scan_limit: usize,
     ) -> (Vec<String>, Option<(u64, RequestId)>) {
         let below = path(below);
         let range = RequestRange {
@@ -184,7 +186,7 @@ mod tests {
         ] {
             put(&store, id, at, pending, index);
         }
-        let all = |below, only_open| page(&store, (below, only_open), None, (9, 9)).0;
+        let all = |below, only_open| page(&store, below, only_open, None, 9, 9).0;
         assert_eq!(all("/", false), ["r4", "r3", "r2", "r1"]);
         assert_eq!(all("/a", false), ["r4", "r2", "r1"]);
         assert_eq!(all("/a/b", true), ["r2"]);
@@ -210,11 +212,11 @@ mod tests {
             put(&store, &id, "/a", RequestState::PendingReview, index);
         }
         put(&store, "hidden", "/a", RequestState::PendingReview, 5);
-        let (first, next) = page(&store, ("/a", false), None, (3, 2));
+        let (first, next) = page(&store, "/a", false, None, 3, 2);
         assert_eq!(first, ["r4"], "one of the two that were looked at is not shown");
-        let (second, next) = page(&store, ("/a", false), next.as_ref(), (2, 99));
+        let (second, next) = page(&store, "/a", false, next.as_ref(), 2, 99);
         assert_eq!(second, ["r3", "r2"]);
-        let (third, next) = page(&store, ("/a", false), next.as_ref(), (2, 99));
+        let (third, next) = page(&store, "/a", false, next.as_ref(), 2, 99);
         assert_eq!((third, next), (vec!["r1".to_owned()], None));
     }
 }
