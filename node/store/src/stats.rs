@@ -89,11 +89,8 @@ impl StoreStats {
     /// RocksDB's memory: the write buffers and table readers of both databases, and the shared block cache.
     pub fn rocksdb_memory_bytes(&self) -> u64 {
         let generation = self.state.visible().generation.clone();
-        let memory_of = |database: &DB| {
-            sum_property(database, properties::CUR_SIZE_ALL_MEM_TABLES)
-                + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
-        };
-        memory_of(&self.log) + memory_of(generation.database()) + sum_property(&self.log, properties::BLOCK_CACHE_USAGE)
+        // Ask the cache itself, because every column family reports all of it as its own.
+        unshared_memory(&self.log) + unshared_memory(generation.database()) + self.state.cache.get_usage() as u64
     }
 
     /// Size of the log's SST files, excluding the WAL.
@@ -109,6 +106,11 @@ impl StoreStats {
     }
 }
 
+fn unshared_memory(database: &DB) -> u64 {
+    sum_property(database, properties::CUR_SIZE_ALL_MEM_TABLES)
+        + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
+}
+
 /// Sums an integer RocksDB property over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
     let families = [crate::keys::LOG, crate::keys::META]
@@ -118,4 +120,25 @@ pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
         .filter_map(|family| database.cf_handle(family))
         .filter_map(|family| database.property_int_value_cf(family, name).ok().flatten())
         .sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_store::{dump, open, write};
+
+    #[test]
+    fn memory_counts_the_shared_block_cache_once() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let store = open(dir.path());
+        write(&store, 1, Vec::new());
+        // A snapshot flushes the state, so that reading it fills the cache.
+        crate::snapshot::build(&store.stats.state).expect("a snapshot");
+        dump(&store);
+        let stats = &store.stats;
+        let cached = stats.state.cache.get_usage() as u64;
+        let unshared = unshared_memory(&stats.log) + unshared_memory(stats.state.visible().generation.database());
+        assert!(cached > 0);
+        assert_eq!(stats.rocksdb_memory_bytes(), unshared + cached);
+    }
 }
