@@ -1,13 +1,13 @@
-# Entry points of Confman; continuous integration runs the same ones (.ci/run). `make help` lists them.
+# Entry points for building and testing; CI runs the same ones (.ci/run). `make help` lists them.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 
-# One target folder outside the checkout: a fresh clone does not build RocksDB again (minutes).
+# The target directory is outside the checkout, so that a fresh clone reuses compiled dependencies.
 export CARGO_TARGET_DIR ?= $(HOME)/.cache/confman/target
-# Snapshots change only where a person asks for it.
+# Only `make generate` updates test snapshots.
 export INSTA_UPDATE ?= no
 export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/local/go/bin
 
@@ -19,9 +19,12 @@ LOAD := $(CARGO_TARGET_DIR)/release/load
 FLUX := $(HOME)/.cache/confman/flux
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 
+##@ Getting started
+
 .PHONY: help
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
+	/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: run
 run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
@@ -45,107 +48,23 @@ demo-down: ## Remove everything that `make demo` created
 	*) $(MAKE) build && $(BINARIES)/demo down ;; \
 	esac
 
-.PHONY: test
-test: ## Run the unit, integration and end-to-end tests (VERIFY=1 adds make verify)
-	@e2e/scripts/test
+.PHONY: install-plugin
+install-plugin: build ## Install `kubectl confman` with its completion for this user (PREFIX=~/.local)
+	@install -d "$(PREFIX)/bin"
+	@install $(BINARIES)/kubectl-confman "$(PREFIX)/bin/kubectl-confman"
+	@ln -sf kubectl-confman "$(PREFIX)/bin/kubectl_complete-confman"
+	@echo "installed to $(PREFIX)/bin, which must be in PATH; try: kubectl confman status"
 
-.PHONY: test-long
-test-long: prepare build ## Run the slow tests: those named long_…, more simulation seeds, corrupted volumes and generated requests
-	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
-	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
-	@$(MAKE) rustdoc
-	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
-	@$(MAKE) damage FLIPS=$(or $(FLIPS),1000)
-	@$(MAKE) schemathesis
+##@ Development
 
-.PHONY: e2e
-e2e: prepare build ## Run only the end-to-end test on real pods
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
+.PHONY: prepare
+prepare: ## Install missing build and test dependencies (Debian as root), or list them
+	@e2e/scripts/prepare
 
-.PHONY: lifecycle
-lifecycle: prepare build ## Test an upgrade from each release, failover, volume loss and restore (RELEASES=; real pods; builds each release once)
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@for version in $${RELEASES:-$$(cut -d ' ' -f 1 e2e/testdata/releases.txt)}; do released=$$(e2e/scripts/released "$$version"); \
-	$(STEP) "lifecycle from $$version on real pods" env CONFMAN_RELEASED="$$released" \
-	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
-
-.PHONY: rollouts
-rollouts: prepare build ## Test rollouts, metric checks and automatic undo on real pods (CASES="quota checks" selects by prefix; as root)
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "rollouts on real pods" env CONFMAN_ROLLOUT_CASES="$(CASES)" \
-	cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
-
-.PHONY: proofs
-proofs: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
-	@$(STEP) "workflows, judged by their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
-	e2e/scripts/release test --workspace --locked --release --test audit -- random_workflows_never_break_audit_rules --nocapture
-	@$(STEP) "every order of commands" env CONFMAN_MODEL_DEPTH=6 \
-	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
-
-.PHONY: sim
-sim: prepare ## Run the deterministic simulation with crashes and network faults (SEEDS=5000 from SEED=1; TRACE=1 prints events)
-	@$(STEP) "simulated clusters" env SEEDS=$${SEEDS:-5000} SEED=$${SEED:-1} $${TRACE:+TRACE=$$TRACE} \
-	cargo test --workspace --locked --test sim -- whatever_the_seed --nocapture
-
-.PHONY: schemathesis
-schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from its OpenAPI document (EXAMPLES=25 per operation)
-	@$(STEP) "schemathesis" e2e/scripts/schemathesis
-
-.PHONY: chaos
-chaos: prepare build ## Kill, pause, partition and power off nodes under load, and check consistency (SECONDS=300 SEED= NODES=3, as root)
-	@$(STEP) "chaos" $(BINARIES)/chaos --seconds "$(or $(SECONDS),300)" --nodes "$(or $(NODES),3)" --pairs $(if $(SEED),--seed $(SEED))
-
-.PHONY: power-cuts
-power-cuts: prepare build ## Simulate repeated power loss of one node and of all, and check for data loss (CUTS=100 SEED=, as root)
-	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
-
-.PHONY: mistakes
-mistakes: prepare ## Mutation testing: apply each patch of e2e/mutations to a copy and expect its tests to fail (MISTAKE= SEED=; chaos needs root)
-	@e2e/scripts/mutations run $(MISTAKE)
-
-.PHONY: failover
-failover: prepare build ## Measure write downtime after a leader crash and a leadership transfer (TIMES=50 of each, as root)
-	@# Apart, or the pause after a kill would count for the handover just before it too.
-	@for kind in kill-leader handover; do \
-	$(STEP) "$$kind" $(BINARIES)/chaos --kinds $$kind --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED)); done
-
-.PHONY: large-state
-large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked
-	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
-
-.PHONY: many-requests
-many-requests: prepare build ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000")
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@for count in $(or $(REQUESTS),100 1000 10000); do \
-	$(STEP) "$$count requests" env REQUESTS=$$count \
-	cargo test --workspace --locked --test controllers -- --ignored --nocapture many_requests_at_once; done
-
-.PHONY: damage
-damage: prepare ## Corrupt a volume with bit flips and truncated files, and check that it is detected (FLIPS=10000 SEED=)
-	@$(STEP) "damaged volumes" env FLIPS=$${FLIPS:-10000} SEED=$${SEED:-$$RANDOM$$RANDOM} \
-	cargo test --workspace --locked --test store -- flips:: --nocapture
-
-.PHONY: azure-backups
-azure-backups: prepare ## Back up to, prune and restore from Azurite, with an account key and with workload identity (needs npm)
-	@$(STEP) "Azure Blob Storage" cargo test --workspace --locked --test node -- --ignored object_storage::long_
-
-.PHONY: readers
-readers: prepare ## Read dotenv and properties output with its real readers (needs npm, pip, dash, a JDK, kubectl and the docker client)
-	@$(STEP) "readers of dotenv and properties" cargo test --locked -p confman-formats --lib -- --include-ignored write::readers::
-
-.PHONY: spring
-spring: build ## Read a node with the real Spring Cloud Config client (CONFIG=a directory of Spring YAML files; needs Maven and a JDK)
-	@e2e/scripts/spring
-
-.PHONY: upgrades
-upgrades: prepare ## Upgrade and roll back under load: from each release, and to a stand-in for the next cluster version (RELEASES=; builds them)
-	@e2e/scripts/upgrades
-
-.PHONY: fuzz
-fuzz: prepare ## Fuzz the parsers (SECONDS=60 per target, TARGETS="path body")
-	@$(STEP) "fuzz targets" node/fuzz/run "$(or $(SECONDS),60)" $(TARGETS)
+.PHONY: build
+build: ## Build all binaries
+	@e2e/scripts/prepare node
+	@$(STEP) "build" cargo build --workspace --locked
 
 .PHONY: check
 check: lint ## Quick check: formatting, clippy and the unit tests
@@ -158,16 +77,16 @@ lint:
 	@$(STEP) "clippy" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
 
 .PHONY: verify
-verify: prepare lint ## Check format, lints, links, dependencies, tidiness and generated files; writes nothing
+verify: prepare lint ## Check format, lints, links, dependencies, imports and generated files; writes nothing
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
 	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
 	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
 	@$(STEP) "examples: go vet" e2e/scripts/go vet docs/examples/watch.go
 	@$(STEP) "examples: ESLint" bash -c 'cd docs/examples && ../../node/console/node_modules/.bin/eslint --max-warnings 0 -c ../../node/console/eslint.config.js .'
-	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
+	@$(STEP) "cargo-deny: bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
-	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy
+	@$(STEP) "repository checks" cargo test --workspace --locked --quiet --test tidy
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 
 .PHONY: rustdoc
@@ -186,32 +105,133 @@ generate: prepare ## Regenerate the generated files (each is checked by a test n
 	@$(STEP) "generated files" env CONFMAN_WRITE_GENERATED=1 INSTA_UPDATE=always cargo test --workspace --quiet committed
 	@$(STEP) "console" e2e/scripts/console build
 
-.PHONY: images
-images: prepare ## Build the container images and their SBOMs, without Docker (REGISTRY=localhost TAG=the version; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
-	@$(STEP) "images" e2e/scripts/images "$(CARGO_TARGET_DIR)/release" target/images
+.PHONY: plugin-output
+plugin-output: prepare build ## Record the sample output in docs/reference/kubectl-confman.md again
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "plugin output" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
+
+##@ Tests
+
+.PHONY: test
+test: ## Run the unit, integration and end-to-end tests (VERIFY=1 adds make verify)
+	@e2e/scripts/test
+
+.PHONY: test-long
+test-long: prepare build ## Run the slow tests: those named long_…, more simulation seeds, corrupted volumes and generated requests
+	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
+	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
+	@$(MAKE) rustdoc
+	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
+	@$(MAKE) corruption FLIPS=$(or $(FLIPS),1000)
+	@$(MAKE) schemathesis
+
+##@ Tests on Kubernetes
+
+.PHONY: e2e
+e2e: prepare build ## Run only the end-to-end test on real pods
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "end-to-end test on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
+
+.PHONY: lifecycle
+lifecycle: prepare build ## Test an upgrade from each release, failover, volume loss and restore (RELEASES=; real pods; builds each release once)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@for version in $${RELEASES:-$$(cut -d ' ' -f 1 e2e/testdata/releases.txt)}; do released=$$(e2e/scripts/released "$$version"); \
+	$(STEP) "lifecycle from $$version on real pods" env CONFMAN_RELEASED="$$released" \
+	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
+
+.PHONY: rollouts
+rollouts: prepare build ## Test rollouts, metric checks and automatic undo on real pods (CASES="quota checks" selects by prefix; as root)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "rollouts on real pods" env CONFMAN_ROLLOUT_CASES="$(CASES)" \
+	cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
 
 .PHONY: gitops
-# As e2e/kube is built, whose packages serve here too.
+# The same flags as e2e/kube, to share its compiled packages.
 gitops: export GOFLAGS += -gcflags=all=-dwarf=false
 gitops: prepare build ## Test sync, diff and health checks with Argo CD's libraries and Flux's controllers (as root)
 	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "from Git to people, on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" \
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" \
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube
 newest-kube: prepare build ## Run the API server tests on the newest Kubernetes that k8s-openapi supports (builds it: minutes)
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build newest
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build newest
 	@$(NEWEST)/kube-apiserver --version
 	@$(STEP) "admission, controllers, charts" env KUBEBUILDER_ASSETS="$(NEWEST)" \
 	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test e2e
 
+.PHONY: test-install
+test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
+	@$(STEP) "packages" e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
+	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
+
+##@ Fault injection and upgrades
+
+.PHONY: sim
+sim: prepare ## Run the deterministic simulation with crashes and network faults (SEEDS=5000 from SEED=1; TRACE=1 prints events)
+	@$(STEP) "simulated clusters" env SEEDS=$${SEEDS:-5000} SEED=$${SEED:-1} $${TRACE:+TRACE=$$TRACE} \
+	cargo test --workspace --locked --test sim -- whatever_the_seed --nocapture
+
+.PHONY: chaos
+chaos: prepare build ## Kill, pause, partition and power off nodes under load, and check consistency (SECONDS=300 SEED= NODES=3, as root)
+	@$(STEP) "chaos" $(BINARIES)/chaos --seconds "$(or $(SECONDS),300)" --nodes "$(or $(NODES),3)" --pairs $(if $(SEED),--seed $(SEED))
+
+.PHONY: power-cuts
+power-cuts: prepare build ## Simulate repeated power loss of one node and of all, and check for data loss (CUTS=100 SEED=, as root)
+	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
+
+.PHONY: corruption
+corruption: prepare ## Corrupt a volume with bit flips and truncated files, and check that it is detected (FLIPS=10000 SEED=)
+	@$(STEP) "corrupted volumes" env FLIPS=$${FLIPS:-10000} SEED=$${SEED:-$$RANDOM$$RANDOM} \
+	cargo test --workspace --locked --test store -- flips:: --nocapture
+
+.PHONY: upgrades
+upgrades: prepare ## Upgrade and roll back under load: from each release, and to a stand-in for the next cluster version (RELEASES=; builds them)
+	@e2e/scripts/upgrades
+
+##@ Fuzzing, model checking and mutation testing
+
+.PHONY: fuzz
+fuzz: prepare ## Fuzz the parsers (SECONDS=60 per target, TARGETS="path body")
+	@$(STEP) "fuzz targets" node/fuzz/run "$(or $(SECONDS),60)" $(TARGETS)
+
+.PHONY: schemathesis
+schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from its OpenAPI document (EXAMPLES=25 per operation)
+	@$(STEP) "schemathesis" e2e/scripts/schemathesis
+
+.PHONY: model-check
+model-check: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
+	@$(STEP) "random workflows, checked against their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
+	e2e/scripts/release test --workspace --locked --release --test audit -- random_workflows_never_break_audit_rules --nocapture
+	@$(STEP) "all orderings of commands" env CONFMAN_MODEL_DEPTH=6 \
+	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
+
+.PHONY: mutation-tests
+mutation-tests: prepare ## Mutation testing: apply each patch of e2e/mutations to a copy and expect its tests to fail (MUTATION= SEED=; chaos needs root)
+	@e2e/scripts/mutations run $(or $(MUTATION),$(MISTAKE))
+
+##@ Interoperability
+
+.PHONY: azure-backups
+azure-backups: prepare ## Back up to, prune and restore from Azurite, with an account key and with workload identity (needs npm)
+	@$(STEP) "Azure Blob Storage" cargo test --workspace --locked --test node -- --ignored object_storage::long_
+
+.PHONY: format-parsers
+format-parsers: prepare ## Parse dotenv and properties output with real parsers (needs npm, pip, dash, a JDK, kubectl and the docker client)
+	@$(STEP) "dotenv and properties parsers" cargo test --locked -p confman-formats --lib -- --include-ignored write::readers::
+
+.PHONY: spring
+spring: build ## Read a node with the real Spring Cloud Config client (CONFIG=a directory of Spring YAML files; needs Maven and a JDK)
+	@e2e/scripts/spring
+
+##@ Benchmarks
+
 .PHONY: bench
 bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd for comparison (45 minutes, after a release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
 	@$(LOAD) growth
 	@$(LOAD) change-sets
@@ -224,7 +244,7 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd f
 .PHONY: bench-node
 bench-node: prepare ## Benchmark validation, authorization, paging and watches on one node (release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "validation, permission" e2e/scripts/release bench --workspace --locked --quiet --bench goals
+	@$(STEP) "validation and authorization" e2e/scripts/release bench --workspace --locked --quiet --bench goals
 	@$(STEP) "stale reads of one node" $(LOAD) reads --nodes 1 --clients 64,256
 	@$(STEP) "stale reads of three nodes" $(LOAD) reads --nodes 3 --clients 64,256
 	@$(STEP) "pages of 100,000 keys" $(LOAD) pages
@@ -235,21 +255,35 @@ bench-console: prepare ## Measure the console's first load, a namespace of 10,00
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node
 	@$(STEP) "console" env CONFMAN_BINARIES="$(CARGO_TARGET_DIR)/release" e2e/scripts/console bench
 
-.PHONY: profile
-profile: prepare ## Regenerate the profile for profile-guided optimisation of release builds (instrumented build: 20 minutes)
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "profile" e2e/scripts/profile
+.PHONY: failover
+failover: prepare build ## Measure write downtime after a leader crash and a leadership transfer (TIMES=50 of each, as root)
+	@# Separate runs, or the downtime after a kill would also count for the transfer just before it.
+	@for kind in kill-leader handover; do \
+	$(STEP) "$$kind" $(BINARIES)/chaos --kinds $$kind --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED)); done
 
-.PHONY: install-plugin
-install-plugin: build ## Install `kubectl confman` with its completion for this user (PREFIX=~/.local)
-	@install -d "$(PREFIX)/bin"
-	@install $(BINARIES)/kubectl-confman "$(PREFIX)/bin/kubectl-confman"
-	@ln -sf kubectl-confman "$(PREFIX)/bin/kubectl_complete-confman"
-	@echo "installed to $(PREFIX)/bin, which must be in PATH; try: kubectl confman status"
+.PHONY: large-state
+large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked
+	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
-.PHONY: krew
-krew: build ## Package the plugin for krew, for this platform
-	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
+.PHONY: many-requests
+many-requests: prepare build ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000")
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@for count in $(or $(REQUESTS),100 1000 10000); do \
+	$(STEP) "$$count requests" env REQUESTS=$$count \
+	cargo test --workspace --locked --test controllers -- --ignored --nocapture many_requests_at_once; done
+
+##@ Release
+
+.PHONY: pgo-profile
+pgo-profile: prepare ## Regenerate the profile for profile-guided optimisation of release builds (instrumented build: 20 minutes)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "PGO profile" e2e/scripts/profile
+
+.PHONY: images
+images: prepare ## Build the container images and their SBOMs, without Docker (REGISTRY=localhost TAG=the version; release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
+	@$(STEP) "images" e2e/scripts/images "$(CARGO_TARGET_DIR)/release" target/images
 
 .PHONY: dist
 dist: ## Write binary archives, charts, install.yaml, the krew manifest and checksums to target/dist (DOWNLOAD_URL= PROFILE=release|debug)
@@ -258,21 +292,15 @@ dist: ## Write binary archives, charts, install.yaml, the krew manifest and chec
 	--bin confman-node --bin confman-operator --bin kubectl-confman
 	@$(STEP) "packages" e2e/scripts/dist "$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release)" target/dist
 
-.PHONY: test-install
-test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
-	@$(STEP) "packages" e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
-	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
+.PHONY: krew
+krew: build ## Package the plugin for krew, for this platform
+	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
 
-.PHONY: screens
-screens: prepare build ## Record the sample output in docs/reference/kubectl-confman.md again
-	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "screens" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
-
-.PHONY: build
-build: ## Build all binaries
-	@e2e/scripts/prepare node
-	@$(STEP) "build" cargo build --workspace --locked
-
-.PHONY: prepare
-prepare: ## Install missing build and test dependencies (Debian as root), or list them
-	@e2e/scripts/prepare
+# Aliases for the target names of earlier releases.
+.PHONY: proofs mistakes damage readers profile screens
+proofs: model-check
+mistakes: mutation-tests
+damage: corruption
+readers: format-parsers
+profile: pgo-profile
+screens: plugin-output

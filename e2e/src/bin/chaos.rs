@@ -38,7 +38,7 @@ struct Arguments {
     /// Build the nodes with each storage and node patch of e2e/mutations in turn, and fail unless each is caught.
     #[arg(long)]
     mistakes: bool,
-    /// Fail unless the run catches this mutation, which the nodes must have been built with; `make mistakes` does that.
+    /// Fail unless the run catches this mutation, which the nodes must have been built with; `make mutation-tests` does that.
     #[arg(long)]
     mistake: Option<String>,
     /// Keep the node logs and the history even if the run passes.

@@ -1,7 +1,7 @@
 //! Replays `docs/reference/kubectl-confman.md` as a session: every command in it runs in order, and must print the
 //! output shown below it.
 //!
-//! `make screens` records the output again.
+//! `make plugin-output` records the output again.
 
 use std::path::Path;
 use std::process::Output;
@@ -36,10 +36,10 @@ async fn documented_transcripts_match_actual_output() {
         assert_eq!(
             normalize(committed),
             normalize(now),
-            "run `make screens`; the whole session:\n{recorded}"
+            "run `make plugin-output`; the whole session:\n{recorded}"
         );
     }
-    assert_eq!(page.lines().count(), recorded.lines().count(), "run `make screens`");
+    assert_eq!(page.lines().count(), recorded.lines().count(), "run `make plugin-output`");
 }
 
 /// Runs the page's commands, and returns the page with their current output.

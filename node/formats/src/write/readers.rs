@@ -1,4 +1,4 @@
-//! Tests the rendered files against real parsers. `make readers` runs the tests that need more than a shell and Node.
+//! Tests the rendered files against real parsers. `make format-parsers` runs the tests that need more than a shell and Node.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
