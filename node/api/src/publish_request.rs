@@ -48,7 +48,7 @@ pub struct PublishRequestView {
     #[schema(value_type = String, example = "Put")]
     pub operation: Operation,
     /// The proposed value, any JSON; binary as a base64 string. Absent for a deletion and for secrets.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
     /// Type of the proposed value.
@@ -644,5 +644,24 @@ impl StepView {
             position,
             comment,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn null_value_differs_from_absent_value() {
+        let mut json = serde_json::json!({"id": "pr-7", "namespace": "/a", "operation": "Put", "digest": Digest::ZERO,
+            "baseVersion": 0, "state": "PendingReview", "requestedBy": Principal::user("ada"), "contributors": [],
+            "requiredApprovals": 1, "approvers": [], "steps": []});
+        let value = |json: &serde_json::Value| {
+            let request: PublishRequestView = serde_json::from_str(&json.to_string()).expect("a request");
+            request.value.map(|value| value.get().to_owned())
+        };
+        assert_eq!(value(&json), None);
+        json["value"] = serde_json::Value::Null;
+        assert_eq!(value(&json).as_deref(), Some("null"));
     }
 }

@@ -11,6 +11,8 @@ use serde_json::value::RawValue;
 use strum::VariantArray;
 use utoipa::ToSchema;
 
+use crate::diff::present;
+
 pub use confman_core::audit::AuditAction;
 
 /// Media type of a stream (HTML Living Standard, section 9.2, server-sent events).
@@ -133,7 +135,7 @@ pub struct ChangeView {
     pub value_type: Option<ValueType>,
     /// The published value: any JSON, binary as a base64 string. Present with `values=true`, unless it is sensitive or
     /// larger than the limit `watch-value`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
 }
@@ -255,5 +257,18 @@ mod tests {
         for unknown in ["", "Values", "value", "values,workflow"] {
             assert_eq!(ChangeKind::parse(unknown), None, "{unknown:?}");
         }
+    }
+
+    #[test]
+    fn null_value_differs_from_absent_value() {
+        let value = |member: &str| {
+            let text = format!(
+                r#"{{"action":"config.published","namespace":"/a","time":"2026-01-01T00:00:00.000Z"{member}}}"#
+            );
+            let change: ChangeView = serde_json::from_str(&text).expect("a change");
+            change.value.map(|value| value.get().to_owned())
+        };
+        assert_eq!(value(r#","value":null"#).as_deref(), Some("null"));
+        assert_eq!(value(""), None);
     }
 }
