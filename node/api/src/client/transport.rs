@@ -346,13 +346,21 @@ fn lost_response_error(kind: RequestKind, text: String) -> ClientError {
     }
 }
 
+/// Stops reading at `MAX_PROBLEM_BYTES`, so that an endless error body cannot exhaust memory.
+async fn parse_problem(mut response: Response) -> Option<Problem> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.ok()? {
+        if body.len() + chunk.len() > MAX_PROBLEM_BYTES {
+            return None;
+        }
+        body.extend_from_slice(&chunk);
+    }
+    serde_json::from_slice(&body).ok()
+}
+
 async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
-    let parsed = match response.bytes().await {
-        Ok(bytes) if bytes.len() <= MAX_PROBLEM_BYTES => serde_json::from_slice::<Problem>(&bytes).ok(),
-        Ok(_) | Err(_) => None,
-    };
-    let Some(mut problem) = parsed else {
+    let Some(mut problem) = parse_problem(response).await else {
         // Not a Confman problem, so probably from a proxy. After a 502 or 504 the request may still have reached a
         // node.
         return match status.as_u16() {
@@ -386,5 +394,35 @@ fn problem_from_status(status: StatusCode) -> Problem {
         warnings: Vec::new(),
         retry_after: None,
         rejection: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn oversized_error_body_is_not_read_to_its_end() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let endpoint = format!("http://{}", listener.local_addr().expect("an address"));
+        // The join handle keeps the returned connection open, so the announced body never ends.
+        let _server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().expect("a connection");
+            let mut request = BufReader::new(&stream).lines().map_while(Result::ok);
+            assert!(request.any(|line| line.is_empty()), "a whole request");
+            let body = " ".repeat(MAX_PROBLEM_BYTES + 1);
+            let response = format!("HTTP/1.1 500 Error\r\ncontent-length: 1000000000\r\n\r\n{body}");
+            stream.write_all(response.as_bytes()).expect("a response");
+            stream
+        });
+        let tls = tls_config(None, None).expect("a TLS configuration");
+        let transport = Transport::new(&[endpoint], tls, Duration::from_secs(600), None).expect("a transport");
+        let request = ClientRequest::read("/");
+        let result = tokio::time::timeout(Duration::from_secs(30), transport.send(&request)).await;
+        let error = result.expect("it stops at the limit").expect_err("an error status");
+        assert_eq!(error.problem().map(|problem| problem.status), Some(500));
     }
 }
