@@ -127,7 +127,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Reject(args) => decide::run(&connection()?, &args, Decision::Reject).await,
         Command::Publish(args) => decide::run(&connection()?, &args, Decision::Publish).await,
         Command::Withdraw(args) => withdraw::run(&connection()?, &args).await,
-        Command::Undo(args) => undo::run(&connection()?, &args.consent).await,
+        Command::Undo(args) => undo::run(&connection()?, &args.decision).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
         Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
@@ -153,7 +153,7 @@ async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), F
         Command::Reject(args) => args.to_input(Decision::Reject),
         Command::Publish(args) => args.to_input(Decision::Publish),
         Command::Withdraw(args) => args.to_input(),
-        Command::Undo(args) => args.consent.to_input(Decision::Undo),
+        Command::Undo(args) => args.decision.to_input(Decision::Undo),
         Command::Review(args) => {
             let name = args.name.as_deref();
             require_direct(name.map_or(Target::Any, Target::Request)).await?;
@@ -164,7 +164,7 @@ async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), F
             return Some(direct::submit(options, args).await);
         }
         Command::Get(args) => {
-            let location = args.place.as_deref();
+            let location = args.location.as_deref();
             require_direct(location.map_or(Target::Any, Target::Location)).await?;
             let show_value = async {
                 get::show(

@@ -25,7 +25,7 @@ pub(crate) async fn request(connection: &Connection, change: &ChangeArgs) -> Res
     let nodes = NodeConnection::for_location(connection, &location).await?;
     let draft = json!({"digest": write(&nodes, &location, &value).await?});
     change
-        .about
+        .request
         .build_request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
 }
 

@@ -210,14 +210,14 @@ pub(crate) fn published_message(object: &PublishRequest, status: &PublishRequest
             count => format!("{}: published {count} keys", object.name_any()),
         };
     }
-    let how = match (was_already_live(status), object.spec.operation.as_str()) {
+    let verb = match (was_already_live(status), object.spec.operation.as_str()) {
         (false, _) => "published as",
         (true, "Delete") => "is deleted already, as",
         (true, _) => "is live already, as",
     };
     match status.published_version.unwrap_or_default() {
         0 => format!("{}: there is nothing to delete", object.name_any()),
-        version => format!("{}: {how} version {version}", object.name_any()),
+        version => format!("{}: {verb} version {version}", object.name_any()),
     }
 }
 

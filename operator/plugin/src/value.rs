@@ -35,12 +35,12 @@ pub(crate) struct ChangeArgs {
     #[arg(short, long, conflicts_with = "value")]
     file: Option<PathBuf>,
     #[command(flatten)]
-    said: ValueTypeFlags,
+    value_type: ValueTypeFlags,
     /// Delete the key.
     #[arg(long, conflicts_with_all = ["value", "file", "said"])]
     delete: bool,
     #[command(flatten)]
-    pub(crate) about: RequestArgs,
+    pub(crate) request: RequestArgs,
 }
 
 /// The request's options other than its values: reason, precondition, co-authors and terms.
@@ -77,7 +77,7 @@ impl ChangeArgs {
         };
         spec["namespaceRef"] = json!({"name": object});
         spec["key"] = json!(key);
-        self.about.build_request(spec)
+        self.request.build_request(spec)
     }
 
     /// Reads the new value, or `None` for a deletion, and prints warnings about it. If `is_inline`, the value will
@@ -91,7 +91,7 @@ impl ChangeArgs {
         };
         let file = self.file.as_ref().map(|file| file.display().to_string());
         let mut inference = Inference {
-            flags: self.said,
+            flags: self.value_type,
             file: file.as_deref(),
             warnings: Vec::new(),
         };
@@ -206,12 +206,12 @@ mod tests {
     }
 
     fn request_name(key: &str, value: i64, reason: Option<&str>) -> String {
-        let about = RequestArgs {
+        let request_args = RequestArgs {
             reason: reason.map(str::to_owned),
             ..RequestArgs::default()
         };
         let spec = json!({"namespaceRef": {"name": "payments"}, "key": key, "operation": "Put", "value": value});
-        about
+        request_args
             .build_request(spec)
             .expect("a request")
             .metadata

@@ -19,8 +19,8 @@ use crate::text::excerpt;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Audit {
     /// A key, or a namespace with its descendants. Default: the only `ConfigNamespace`.
-    #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
-    place: Option<String>,
+    #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
+    location: Option<String>,
     /// Maximum number of events, newest first.
     #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=1000))]
     limit: u16,
@@ -30,7 +30,7 @@ pub(crate) struct Audit {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
+    let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
     if args.verify {
         return verify(connection, &nodes, &location).await;

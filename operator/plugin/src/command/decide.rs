@@ -40,20 +40,20 @@ pub(crate) struct DecisionArgs {
     #[arg(long)]
     digest: Option<String>,
     #[command(flatten)]
-    pub(crate) remark: CommentArgs,
+    pub(crate) comment_args: CommentArgs,
 }
 
 impl DecisionArgs {
     /// Arguments for a caller who has already read `digest` elsewhere (in the console), so no prompt is shown.
     pub(super) fn confirmed(name: String, digest: String, comment: Option<String>) -> Self {
-        let patience = TimeoutArgs {
+        let wait = TimeoutArgs {
             timeout: std::time::Duration::from_secs(30),
         };
         Self {
             name: Some(name),
             yes: true,
             digest: Some(digest),
-            remark: CommentArgs { comment, patience },
+            comment_args: CommentArgs { comment, wait },
         }
     }
 
@@ -63,7 +63,7 @@ impl DecisionArgs {
             name: self.name.as_deref(),
             digest: self.digest.as_deref(),
             prompt: !self.yes,
-            options: &self.remark,
+            options: &self.comment_args,
         }
     }
 }
@@ -75,7 +75,7 @@ pub(crate) struct CommentArgs {
     #[arg(short = 'm', long)]
     pub(super) comment: Option<String>,
     #[command(flatten)]
-    patience: TimeoutArgs,
+    wait: TimeoutArgs,
 }
 
 /// Shows the pending request or governance change, asks for confirmation, and submits the decision.
@@ -113,7 +113,7 @@ async fn run_request(connection: &Connection, args: &DecisionArgs, decision: Dec
             return Err(FailureKind::Rejected.with_message("no review was submitted"));
         }
     }
-    submit_decision(connection, &object, decision, &digest, &args.remark).await
+    submit_decision(connection, &object, decision, &digest, &args.comment_args).await
 }
 
 /// The error for a decision on a truncated diff: nobody may approve content they were not shown. `hint` says how to
@@ -185,7 +185,7 @@ pub(crate) async fn submit_decision(
     object: &PublishRequest,
     decision: Decision,
     digest: &str,
-    remark: &CommentArgs,
+    comment_args: &CommentArgs,
 ) -> Result<(), Failure> {
     let name = object.name_any();
     let user = KubernetesUser::current(connection).await?;
@@ -197,9 +197,11 @@ pub(crate) async fn submit_decision(
     let steps_before = if is_final(object) && decision != Decision::Undo && has_review(reviews, own_review) {
         recorded_step_count(object)
     } else {
-        recorded_step_count(&write_review(connection, (&name, "/status/digest"), reviews, own_review, remark).await?)
+        recorded_step_count(
+            &write_review(connection, (&name, "/status/digest"), reviews, own_review, comment_args).await?,
+        )
     };
-    let (advice, timeout) = (format!("explain {name}"), Some(remark.patience.timeout));
+    let (advice, timeout) = (format!("explain {name}"), Some(comment_args.wait.timeout));
     let outcome = outcome::watch_until(connection, &name, &advice, timeout, |current| {
         outcome::review_outcome(current, &user.name, decision, steps_before)
     })
@@ -223,10 +225,10 @@ async fn write_review<K: Object>(
     (name, digest_path): (&str, &str),
     reviews: &[Review],
     (reviewer, decision, digest): (&str, Decision, &str),
-    remark: &CommentArgs,
+    comment_args: &CommentArgs,
 ) -> Result<K, Failure> {
     let mut review = json!({"reviewer": reviewer, "decision": decision.name(), "reviewedDigest": digest});
-    if let Some(comment) = &remark.comment {
+    if let Some(comment) = &comment_args.comment {
         review["comment"] = json!(comment);
     }
     let same_content = json!({"op": "test", "path": digest_path, "value": digest});

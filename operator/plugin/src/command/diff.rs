@@ -22,8 +22,9 @@ use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Diff {
     /// Name of a publish request, or a key.
-    #[arg(value_name = "REQUEST|KEY", add = ArgValueCandidates::new(candidates::open_requests), required_unless_present = "filename")]
-    what: Option<String>,
+    #[arg(id = "what", value_name = "REQUEST|KEY", required_unless_present = "filename")]
+    #[arg(add = ArgValueCandidates::new(candidates::open_requests))]
+    target: Option<String>,
     /// Check the `ConfigSet`s and `PublishRequest`s in a file or directory against the live values; - for standard
     /// input. Exits with 3 if one would be rejected.
     #[arg(short, long, value_name = "FILE|DIR", conflicts_with_all = ["what", "from", "to"])]
@@ -42,7 +43,7 @@ pub(crate) struct Diff {
 impl Diff {
     /// Returns whether manifests (`-f`) are compared, rather than a request or a key.
     pub(crate) fn has_files(&self) -> bool {
-        self.what.is_none()
+        self.target.is_none()
     }
 }
 
@@ -73,15 +74,15 @@ async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Fail
 /// Prints the diff. An argument that contains `/` is a key; anything else is a request name.
 pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Failure> {
     let output = connection.options.output;
-    let Some(what) = &args.what else {
+    let Some(target) = &args.target else {
         return diff_manifests(connection, args).await;
     };
-    if !what.contains('/') {
-        let object = connection.get_request(what).await?;
+    if !target.contains('/') {
+        let object = connection.get_request(target).await?;
         let difference = RequestDiff::load(connection, &object).await;
         return output.print(&json!({"diff": difference.text}), || difference.render());
     }
-    let location = ConfigLocation::find(connection, what).await?;
+    let location = ConfigLocation::find(connection, target).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
     let versions = (args.from, args.to);
     let found = nodes

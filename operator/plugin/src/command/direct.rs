@@ -122,7 +122,7 @@ pub(super) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
 /// Submits a change to one key over HTTP.
 pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failure> {
     check_wait(args.wait)?;
-    let (location, request_args) = (parse_location(&args.change.key)?, &args.change.about);
+    let (location, request_args) = (parse_location(&args.change.key)?, &args.change.request);
     if let Some(name) = request_args.on_behalf_of.iter().find(|name| !name.contains(':')) {
         return Err(FailureKind::Usage.with_message(format!(
             "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"

@@ -22,7 +22,7 @@ pub(crate) struct Edit {
     #[arg(value_name = "NAMESPACE")]
     name: String,
     #[command(flatten)]
-    how: ChangeSetArgs,
+    change_set: ChangeSetArgs,
 }
 
 type Values = BTreeMap<ConfigKey, ConfigValue>;
@@ -51,9 +51,9 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
             return Ok(());
         }
         let request = view
-            .build_request(connection, &changes, &args.how.to_request_args(None))
+            .build_request(connection, &changes, &args.change_set.to_request_args(None))
             .await?;
-        submit(connection, request, args.how.wait).await
+        submit(connection, request, args.change_set.wait).await
     };
     if let Err(failure) = submitted.await {
         let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());

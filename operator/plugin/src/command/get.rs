@@ -25,13 +25,13 @@ use crate::text::{excerpt, sanitize};
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Get {
     /// A key, or a namespace for its effective view. Default: the only `ConfigNamespace`.
-    #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
-    pub(super) place: Option<String>,
+    #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
+    pub(super) location: Option<String>,
 }
 
 /// Prints only the value, so that scripts can use it. `-o wide` also shows its origin.
 pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.place.as_deref()).await?;
+    let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
     show(
         &connection.options,
         &NodeConnection::for_location(connection, &location).await?,

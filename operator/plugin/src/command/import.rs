@@ -39,7 +39,7 @@ pub(crate) struct Import {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    how: ChangeSetArgs,
+    change_set: ChangeSetArgs,
 }
 
 /// New values by key; `None` deletes the key.
@@ -54,7 +54,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if args.prune && imported.entries.is_empty() {
         return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
-    let request_args = args.how.to_request_args(None);
+    let request_args = args.change_set.to_request_args(None);
     if !direct::should_use(options, Target::Namespace(&args.name)).await {
         let connection = Connection::open(options)?;
         let view = EffectiveView::read(&connection, &args.name).await?;
@@ -74,11 +74,11 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         return submit(
             &connection,
             view.build_request(&connection, &changes, &request_args).await?,
-            args.how.wait,
+            args.change_set.wait,
         )
         .await;
     }
-    direct::check_wait(args.how.wait)?;
+    direct::check_wait(args.change_set.wait)?;
     let nodes = NodeConnection::direct(options)?;
     let view = EffectiveView::from_nodes(&nodes, direct::parse_namespace(&args.name)?).await;
     let view = view.map_err(|mut failure| {
@@ -100,7 +100,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     };
     let opened = nodes.client.open_change_set(&body).await;
     let opened = opened.map_err(|error| nodes.to_failure(&format!("import into {}", view.path), &error))?;
-    direct::report_submission(options, &nodes, opened, args.how.wait).await
+    direct::report_submission(options, &nodes, opened, args.change_set.wait).await
 }
 
 fn change_set(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {

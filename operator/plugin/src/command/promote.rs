@@ -22,7 +22,7 @@ pub(crate) struct Promote {
     #[arg(value_parser = ConfigKey::parse)]
     keys: Vec<ConfigKey>,
     #[command(flatten)]
-    how: ChangeSetArgs,
+    change_set: ChangeSetArgs,
 }
 
 /// Submits the values that differ.
@@ -64,11 +64,13 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
         print_notice(&format!("nothing to promote to {}", to.path));
         return Ok(());
     }
-    let request_args = args.how.to_request_args(Some(&format!("promote from {}", from.path)));
+    let request_args = args
+        .change_set
+        .to_request_args(Some(&format!("promote from {}", from.path)));
     submit(
         connection,
         to.build_request(connection, &changes, &request_args).await?,
-        args.how.wait,
+        args.change_set.wait,
     )
     .await
 }

@@ -54,7 +54,7 @@ fn print(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
 
 async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failure> {
     let object = resolve_config_namespace(options, &args.change.key).await?;
-    let request_args = &args.change.about;
+    let request_args = &args.change.request;
     let mut spec = json!({"namespaceRef": {"name": object}, "reason": request_args.reason, "onBehalfOf": request_args.on_behalf_of});
     request_args.terms.add_to(&mut spec);
     let invalid =

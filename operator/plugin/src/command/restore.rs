@@ -19,7 +19,7 @@ pub(crate) struct Revert {
     /// Name of the published `PublishRequest`.
     request: String,
     #[command(flatten)]
-    how: ChangeSetArgs,
+    change_set: ChangeSetArgs,
 }
 
 /// Arguments of `restore`.
@@ -32,7 +32,7 @@ pub(crate) struct Restore {
     #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
     to: Timestamp,
     #[command(flatten)]
-    how: ChangeSetArgs,
+    change_set: ChangeSetArgs,
 }
 
 /// Submits the inverse of a request.
@@ -43,7 +43,7 @@ pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(),
     let id = RequestId::parse(&uid)
         .map_err(|error| FailureKind::Runtime.with_message(format!("{}: {error}", args.request)))?;
     let what = format!("revert {}", args.request);
-    plan_and_submit(connection, &namespace, (&what, &args.how), |body| {
+    plan_and_submit(connection, &namespace, (&what, &args.change_set), |body| {
         body.reverts = Some(id);
     })
     .await
@@ -62,7 +62,7 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
     };
     let namespace = connection.get_config_namespace(name).await?;
     let what = format!("restore {} to {}", location.namespace, args.to);
-    plan_and_submit(connection, &namespace, (&what, &args.how), |body| {
+    plan_and_submit(connection, &namespace, (&what, &args.change_set), |body| {
         body.restore_to = Some(args.to);
     })
     .await

@@ -18,7 +18,7 @@ pub(crate) struct Resubmit {
     #[arg(value_name = "CONFIGSET")]
     name: String,
     #[command(flatten)]
-    patience: TimeoutArgs,
+    wait: TimeoutArgs,
 }
 
 /// Annotates the `ConfigSet`, which makes the caller its editor, and waits for the cluster's response.
@@ -29,7 +29,7 @@ pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), 
     let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await;
     let patched = patched.map_err(|error| kube_failure(&format!("resubmit {name}"), &error))?;
     let inspect = |set: &ConfigSet| resubmit_outcome(set, patched.metadata.generation);
-    let outcome = outcome::watch_until(connection, name, "status", Some(args.patience.timeout), inspect).await?;
+    let outcome = outcome::watch_until(connection, name, "status", Some(args.wait.timeout), inspect).await?;
     connection.print(&outcome.object, || format!("{}\n", outcome.message))
 }
 

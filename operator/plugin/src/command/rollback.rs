@@ -20,7 +20,7 @@ pub(crate) struct Rollback {
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..))]
     to_version: u32,
     #[command(flatten)]
-    about: RequestArgs,
+    request: RequestArgs,
     #[command(flatten)]
     wait: WaitArgs,
 }
@@ -29,5 +29,5 @@ pub(crate) async fn run(connection: &Connection, args: &Rollback) -> Result<(), 
     let (object, key) = object_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
     let spec =
         json!({"namespaceRef": {"name": object}, "key": key, "operation": "Rollback", "toVersion": args.to_version});
-    submit(connection, args.about.build_request(spec)?, args.wait).await
+    submit(connection, args.request.build_request(spec)?, args.wait).await
 }

@@ -19,41 +19,41 @@ use crate::table::{BOLD, DIM};
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Tree {
     /// The namespace to start from. Default: the only `ConfigNamespace`.
-    #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
-    top: Option<String>,
+    #[arg(id = "top", value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    root: Option<String>,
 }
 
 /// Prints the namespaces and keys that the caller may read.
 pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
-    let top = location.as_namespace()?;
+    let location = ConfigLocation::find_or_default(connection, args.root.as_deref()).await?;
+    let root = location.as_namespace()?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
-    let failed = |error| nodes.to_failure(&format!("read what is below {top}"), &error);
+    let failed = |error| nodes.to_failure(&format!("read what is below {root}"), &error);
     let below = KeyFilter {
         prefix: None,
         recursive: true,
     };
-    let keys = collect_pages(async |paging| nodes.client.keys(&top, &below, &paging).await)
+    let keys = collect_pages(async |paging| nodes.client.keys(&root, &below, &paging).await)
         .await
         .map_err(failed)?;
     let namespaces = collect_pages(async |paging| nodes.client.namespaces(&paging).await)
         .await
         .map_err(failed)?;
     let paths = namespaces.iter().map(|namespace| &namespace.path);
-    let paths: Vec<_> = paths.filter(|path| **path == top || path.is_below(&top)).collect();
+    let paths: Vec<_> = paths.filter(|path| **path == root || path.is_below(&root)).collect();
     let mut branches: BTreeMap<String, Vec<&KeyView>> =
         paths.iter().map(|path| (path.to_string(), Vec::new())).collect();
     for key in &keys {
         branches.entry(key.namespace.to_string()).or_default().push(key);
     }
     let data = json!({"namespaces": paths, "keys": keys});
-    connection.print(&data, || draw(top.as_str(), &branches))
+    connection.print(&data, || draw(root.as_str(), &branches))
 }
 
-/// Draws namespace `top`: its keys first, then its child namespaces.
-fn draw(top: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
-    let mut text = format!("{BOLD}{top}{BOLD:#}\n");
-    draw_below(top, "", branches, &mut text);
+/// Draws namespace `root`: its keys first, then its child namespaces.
+fn draw(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
+    let mut text = format!("{BOLD}{root}{BOLD:#}\n");
+    draw_below(root, "", branches, &mut text);
     text
 }
 

@@ -22,7 +22,7 @@ use crate::{candidates, select};
     .add(ArgValueCandidates::new(candidates::undoable_requests))))]
 pub(crate) struct Undo {
     #[command(flatten)]
-    pub(super) consent: DecisionArgs,
+    pub(super) decision: DecisionArgs,
 }
 
 /// Shows what would be restored, asks for confirmation, and undoes exactly that request.

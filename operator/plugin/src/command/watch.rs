@@ -18,8 +18,8 @@ use crate::text::{excerpt, sanitize};
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Watch {
     /// The namespace to watch, with its descendants. Default: the only `ConfigNamespace`.
-    #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
-    top: Option<String>,
+    #[arg(id = "top", value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    root: Option<String>,
     /// Show only published values, without requests and governance changes.
     #[arg(long)]
     values: bool,
@@ -27,7 +27,7 @@ pub(crate) struct Watch {
 
 /// Prints one line per change. With `-o json` or `-o yaml`, each line is a JSON object.
 pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.top.as_deref()).await?;
+    let location = ConfigLocation::find_or_default(connection, args.root.as_deref()).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
     let namespace = location.as_namespace()?;
     let kinds = if args.values {

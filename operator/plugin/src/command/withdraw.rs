@@ -21,7 +21,7 @@ pub(crate) struct Withdraw {
     #[arg(add = ArgValueCandidates::new(candidates::open_requests))]
     name: Option<String>,
     #[command(flatten)]
-    remark: CommentArgs,
+    comment_args: CommentArgs,
 }
 
 impl Withdraw {
@@ -31,7 +31,7 @@ impl Withdraw {
             name: self.name.as_deref(),
             digest: None,
             prompt: false,
-            options: &self.remark,
+            options: &self.comment_args,
         }
     }
 }
@@ -46,7 +46,7 @@ pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), 
         let message = || format!("{}: deleted; the cluster had not accepted it\n", object.name_any());
         return connection.print(&object, message);
     }
-    submit_decision(connection, &object, Decision::Withdraw, &digest, &args.remark).await
+    submit_decision(connection, &object, Decision::Withdraw, &digest, &args.comment_args).await
 }
 
 /// Deletes a request that the cluster has not accepted. If it is accepted meanwhile, the deletion withdraws it.

@@ -51,11 +51,11 @@ pub(super) async fn run<K: Governed>(
         (name, "/status/governance/digest"),
         reviews,
         own_review,
-        &args.remark,
+        &args.comment_args,
     )
     .await?;
     let advice = format!("review {address}");
-    let timeout = Some(args.remark.patience.timeout);
+    let timeout = Some(args.comment_args.wait.timeout);
     let outcome = watch_until(connection, name, &advice, timeout, |current: &K| {
         review_outcome(current, &user, decision, digest)
     })

@@ -111,7 +111,7 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
     };
     let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision});
-    let about = RequestArgs {
+    let request_args = RequestArgs {
         terms: TermOptions {
             undo_window: body.undo_window,
             auto_undo: body.auto_undo,
@@ -119,7 +119,7 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
         },
         ..RequestArgs::default()
     };
-    let request = about.build_request(spec).map_err(failure_to_problem)?;
+    let request = request_args.build_request(spec).map_err(failure_to_problem)?;
     let opened = submit::open(&backend.connection_in(&claim.kubernetes_namespace), request).await;
     let id = target::request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
     get_request(backend, &id).await.map(Some)
