@@ -19,7 +19,8 @@ use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, parse_value};
 use crate::request::{
     DigestCheck, approvers_clause, colorize_diff, effective_text, format_approvals, format_fields, format_operations,
-    format_target, hold_reason, is_final, outdated_message, request_age, requester, state, undo_summary, verify_digest,
+    format_target, hold_reason, is_final, outdated_message, request_age, requester, state_name, undo_summary,
+    verify_digest,
 };
 use crate::table::WAITING;
 use crate::text::sanitize;
@@ -230,7 +231,7 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Request
         ("Key", format_target(path, spec)),
         ("Operation", operation),
         ("Type", value_type.unwrap_or_default()),
-        ("State", state(object).to_owned()),
+        ("State", state_name(object).to_owned()),
         ("Waiting", hold_reason(&status).unwrap_or_default().to_owned()),
         ("Undo", undo.unwrap_or_default()),
         ("Outdated", outdated_message(&status).unwrap_or_default().to_owned()),

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use confman_api::causes::with_causes;
+use confman_api::internal::RequestState::{Approved, PendingReview, Published, Rejected, Superseded, Withdrawn};
 use confman_crds::{PublishRequest, PublishRequestStatus, RefusedReview, Review};
 use futures::StreamExt as _;
 use jiff::SignedDuration;
@@ -15,7 +16,7 @@ use crate::connection::{Connection, Object};
 use crate::failure::{Failure, FailureKind};
 use crate::output::Progress;
 use crate::request::{
-    approvers_clause, format_approvals, hold_reason, is_undoable, stalled_message, state, undo_summary,
+    approvers_clause, format_approvals, hold_reason, is_undoable, stalled_message, state, state_name, undo_summary,
 };
 use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
 use crate::text::sanitize;
@@ -112,7 +113,11 @@ pub(crate) fn progress_message(object: &PublishRequest) -> String {
     match &object.status {
         Some(status) if let Some(reason) = hold_reason(status) => format!("{name} is {reason}"),
         Some(status) if status.state.is_some() => {
-            format!("{name} is {}, {} approvals", state(object), format_approvals(status))
+            format!(
+                "{name} is {}, {} approvals",
+                state_name(object),
+                format_approvals(status)
+            )
         }
         Some(_) | None => format!("{name} is waiting for the operator"),
     }
@@ -167,14 +172,14 @@ fn recorded_outcome(
 ) -> Option<Result<String, Failure>> {
     let name = object.name_any();
     match (state(object), decision) {
-        ("Rejected", Decision::Reject) => Some(Ok(format!("{name}: rejected"))),
-        ("Withdrawn", Decision::Withdraw) => Some(Ok(format!("{name}: withdrawn"))),
-        ("Approved", _) if let Some(reason) = hold_reason(status) => Some(Ok(format!("{name}: {reason}"))),
-        ("Approved", _) => Some(Ok(format!(
+        (Some(Rejected), Decision::Reject) => Some(Ok(format!("{name}: rejected"))),
+        (Some(Withdrawn), Decision::Withdraw) => Some(Ok(format!("{name}: withdrawn"))),
+        (Some(Approved), _) if let Some(reason) = hold_reason(status) => Some(Ok(format!("{name}: {reason}"))),
+        (Some(Approved), _) => Some(Ok(format!(
             "{name}: approved. A publisher can publish it: {} publish {name}",
             prefix_for_others(object)
         ))),
-        ("PendingReview", _) => Some(Ok(format!(
+        (Some(PendingReview), _) => Some(Ok(format!(
             "{name}: {} approvals{}",
             format_approvals(status),
             approvers_clause(status)
@@ -188,9 +193,9 @@ pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Fa
     let status = object.status.as_ref()?;
     let name = object.name_any();
     match (state(object), stalled_message(status)) {
-        ("Published", None) => Some(Ok(published_message(object, status) + &undo_hint(object, status))),
+        (Some(Published), None) => Some(Ok(published_message(object, status) + &undo_hint(object, status))),
         (_, Some(why)) => Some(Err(FailureKind::Rejected.with_message(format!("{name}: {why}")))),
-        ("Superseded", None) => Some(Ok(format!("{name}: this change was already published"))),
+        (Some(Superseded), None) => Some(Ok(format!("{name}: this change was already published"))),
         (_, None) => None,
     }
 }

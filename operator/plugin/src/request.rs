@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 
 use confman_api::digest::Digest;
 use confman_api::ids::{ClusterId, NamespacePath};
+use confman_api::internal::RequestState;
 use confman_api::publish_request::{Content, KeyChange, change_set_digest, content_digest};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
@@ -26,7 +27,7 @@ const MAX_BASE_VERSION: u64 = 100_000;
 
 /// Returns whether the request has reached a final state. A published one may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
-    matches!(state(object), "Published" | "Rejected" | "Withdrawn" | "Superseded")
+    state(object).is_some_and(RequestState::is_final)
 }
 
 /// Returns whether the cluster rejected the submission itself, so that the request can never be reviewed.
@@ -38,25 +39,31 @@ pub(crate) fn is_submission_rejected(object: &PublishRequest) -> bool {
 /// Returns whether the cluster ignored the request as a duplicate of one already published.
 pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
     let status = object.status.as_ref();
-    state(object) == "Superseded" && status.is_some_and(|status| stalled_message(status).is_none())
+    state(object) == Some(RequestState::Superseded) && status.is_some_and(|status| stalled_message(status).is_none())
 }
 
-/// Returns `status.state`, or `Submitted` if the operator has not set it yet.
-pub(crate) fn state(object: &PublishRequest) -> &str {
+/// Parses `status.state`. `None` until the nodes accept the request, and for a state that only a newer operator knows.
+pub(crate) fn state(object: &PublishRequest) -> Option<RequestState> {
+    serde_json::from_value(state_name(object).into()).ok()
+}
+
+/// Returns `status.state` for display, or `Submitted` if the operator has not set it yet.
+pub(crate) fn state_name(object: &PublishRequest) -> &str {
     let state = object.status.as_ref().and_then(|status| status.state.as_deref());
     state.unwrap_or("Submitted")
 }
 
-/// Returns the state as a coloured cell; `WrongCa` for an open request that can no longer be published.
+/// Returns the state as a coloured cell; `Outdated` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
-    let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some();
-    let state = if is_outdated { "Outdated" } else { state(object) };
-    let style = match state {
-        "Published" => GOOD,
-        "Rejected" | "Withdrawn" | "Superseded" | "Outdated" => BAD,
-        _ => WAITING,
+    if !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some() {
+        return Cell::styled("Outdated", BAD);
+    }
+    let style = match state(object) {
+        Some(RequestState::Published) => GOOD,
+        Some(RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded) => BAD,
+        Some(RequestState::PendingReview | RequestState::Approved) | None => WAITING,
     };
-    Cell::styled(state, style)
+    Cell::styled(state_name(object), style)
 }
 
 /// Returns the requester's username; empty if the request has no stamp.

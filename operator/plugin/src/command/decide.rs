@@ -6,6 +6,7 @@ mod governance;
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -20,7 +21,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::GovernedRef;
 use crate::outcome::{self, Decision, TimeoutArgs};
 use crate::output::{print_notice, write};
-use crate::request::{DigestCheck, is_final, print_effective, state, verify_digest};
+use crate::request::{DigestCheck, is_final, print_effective, state, state_name, verify_digest};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::BOLD;
 use crate::user::KubernetesUser;
@@ -91,7 +92,7 @@ pub(crate) async fn run(connection: &Connection, args: &DecisionArgs, decision: 
 
 async fn run_request(connection: &Connection, args: &DecisionArgs, decision: Decision) -> Result<(), Failure> {
     let is_candidate = |request: &PublishRequest, user: &KubernetesUser| {
-        let is_approved = state(request) == "Approved";
+        let is_approved = state(request) == Some(RequestState::Approved);
         awaits_user(request, user) && is_approved == (decision == Decision::Publish)
     };
     let object = select::open_request(connection, args.name.as_deref(), ("awaits your review", is_candidate)).await?;
@@ -144,9 +145,10 @@ fn verified_digest(
 ) -> Result<String, Failure> {
     let name = object.name_any();
     if is_final(object) {
-        return Err(
-            FailureKind::Rejected.with_message(format!("{name} is {}: it can no longer be reviewed", state(object)))
-        );
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{name} is {}: it can no longer be reviewed",
+            state_name(object)
+        )));
     }
     if verify_digest(object, namespace)? == DigestCheck::Unverifiable {
         print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::internal::RequestState::{Approved, PendingReview, Published, Rejected, Superseded, Withdrawn};
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
@@ -12,6 +13,7 @@ use crate::failure::Failure;
 use crate::outcome::{published_message, was_already_live};
 use crate::request::{
     admin_clause, format_approvals, hold_reason, is_undoable, outdated_message, requester, stalled_message, state,
+    state_name,
 };
 use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
 use crate::table::BOLD;
@@ -49,9 +51,9 @@ fn explain(object: &PublishRequest) -> Explanation {
     let status = object.status.clone().unwrap_or_default();
     let stalled = stalled_message(&status);
     let (why, next) = match (state(object), stalled) {
-        ("PendingReview", _) => explain_pending(object, &status),
-        ("Approved", _) if outdated_message(&status).is_some() => explain_pending(object, &status),
-        ("Approved", _) if let Some(reason) = hold_reason(&status) => (
+        (Some(PendingReview), _) => explain_pending(object, &status),
+        (Some(Approved), _) if outdated_message(&status).is_some() => explain_pending(object, &status),
+        (Some(Approved), _) if let Some(reason) = hold_reason(&status) => (
             format!("{name} is {reason}."),
             format!(
                 "To cancel it, {}: {} withdraw {name}",
@@ -59,15 +61,15 @@ fn explain(object: &PublishRequest) -> Explanation {
                 prefix_for_others(object)
             ),
         ),
-        ("Approved", _) => (
+        (Some(Approved), _) => (
             format!("{name} is approved and not live: its namespace leaves that to a publisher."),
             format!("A publisher or admin: {} publish {name}", prefix_for_others(object)),
         ),
-        ("Published", Some(undone)) => (
+        (Some(Published), Some(undone)) => (
             format!("{name} was published, and {undone}."),
             "Change what was wrong and submit it again.".to_owned(),
         ),
-        ("Published", None) => {
+        (Some(Published), None) => {
             let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
             let undo = |until| {
                 format!(
@@ -80,22 +82,22 @@ fn explain(object: &PublishRequest) -> Explanation {
                 until.map(undo).unwrap_or_default(),
             )
         }
-        ("Superseded", None) => (
+        (Some(Superseded), None) => (
             format!("{name} repeats a change already published under this name."),
             "To publish it again, submit it again.".to_owned(),
         ),
-        ("Rejected" | "Withdrawn" | "Superseded", why) => (
+        (Some(Rejected | Withdrawn | Superseded), why) => (
             format!(
                 "{name} has ended: {}.",
-                why.unwrap_or_else(|| state(object).to_lowercase())
+                why.unwrap_or_else(|| state_name(object).to_lowercase())
             ),
             "Change what was wrong and submit it again; this request stays as it is.".to_owned(),
         ),
-        (_, Some(why)) => (
+        (None, Some(why)) => (
             format!("The cluster refuses {name}: {why}."),
             "Nobody can approve it. Submit a request that is valid; this one can be deleted.".to_owned(),
         ),
-        (_, None) => (
+        (None, None) => (
             explain_not_accepted(&name, &status),
             format!("{KUBECTL_CONFMAN} status shows the cluster's health."),
         ),

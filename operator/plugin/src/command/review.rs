@@ -1,6 +1,7 @@
 //! `review`: lists the requests that await the caller, or shows one request in full.
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -96,10 +97,10 @@ pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bo
     // An empty list of eligible approvers excludes nobody.
     let is_eligible = status.eligible_approvers.is_empty() || user.is_among(&status.eligible_approvers);
     match state(request) {
-        "PendingReview" => is_eligible && !is_contributor && !has_reviewed,
+        Some(RequestState::PendingReview) => is_eligible && !is_contributor && !has_reviewed,
         // Contributors cannot approve their own change, but any publisher may publish an approved one.
-        "Approved" => hold_reason(status).is_none() && (is_eligible || is_contributor),
-        _ => false,
+        Some(RequestState::Approved) => hold_reason(status).is_none() && (is_eligible || is_contributor),
+        Some(_) | None => false,
     }
 }
 

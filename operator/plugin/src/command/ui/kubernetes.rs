@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::ids::{NamespacePath, RequestId};
+use confman_api::internal::RequestState;
 use confman_api::namespace::Claim;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, GovernanceChange, PublishRequestView, RollbackBody};
@@ -169,7 +170,7 @@ async fn decide(
     let after = get_request(backend, id).await?;
     match decided {
         Ok(()) => Ok(Some(after)),
-        Err(failure) if after.state.to_string() == "Superseded" => {
+        Err(failure) if after.state == RequestState::Superseded => {
             Err(Problem::new(ProblemType::Superseded, failure.message))
         }
         Err(failure) => Err(failure_to_problem(failure)),
