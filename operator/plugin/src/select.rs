@@ -25,7 +25,8 @@ pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>
 pub(crate) async fn open_request(
     connection: &Connection,
     name: Option<&str>,
-    (description, predicate): (&str, impl Fn(&PublishRequest, &KubernetesUser) -> bool),
+    description: &str,
+    predicate: impl Fn(&PublishRequest, &KubernetesUser) -> bool,
 ) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
         return connection.get_request(name).await;

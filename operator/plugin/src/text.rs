@@ -1,4 +1,4 @@
-//! Makes untrusted text safe for a terminal, and formats ages and sizes.
+//! Makes untrusted text safe for a terminal or Markdown, and formats ages and sizes.
 
 use confman_translate::text::escape_unprintable;
 use jiff::Timestamp;
@@ -7,6 +7,18 @@ use jiff::Timestamp;
 pub(crate) fn sanitize(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(escape_unprintable).collect();
     lines.join("\n")
+}
+
+pub(crate) fn longest_backtick_run(text: &str) -> usize {
+    let runs = text.split(|letter| letter != '`');
+    runs.map(str::len).max().unwrap_or_default()
+}
+
+/// Wraps `text` in a Markdown code span that its content cannot break out of.
+pub(crate) fn code_span(text: &str) -> String {
+    let (text, longest) = (sanitize(text).replace('\n', " "), longest_backtick_run(text));
+    let (fence, space) = ("`".repeat(longest + 1), if longest > 0 { " " } else { "" });
+    format!("{fence}{space}{text}{space}{fence}")
 }
 
 /// Returns the first line of `text`, at most `max_chars` long, ending in `…` if anything was cut.

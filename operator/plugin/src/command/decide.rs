@@ -95,7 +95,7 @@ async fn run_request(connection: &Connection, args: &DecisionArgs, decision: Dec
         let is_approved = state(request) == Some(RequestState::Approved);
         awaits_user(request, user) && is_approved == (decision == Decision::Publish)
     };
-    let object = select::open_request(connection, args.name.as_deref(), ("awaits your review", is_candidate)).await?;
+    let object = select::open_request(connection, args.name.as_deref(), "awaits your review", is_candidate).await?;
     let name = object.name_any();
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let digest = verified_digest(&object, &namespace, args.digest.as_deref())?;

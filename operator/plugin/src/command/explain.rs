@@ -41,7 +41,7 @@ struct Explanation {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
-    let object = select::open_request(connection, args.name.as_deref(), ("is open", |_: &_, _: &_| true)).await?;
+    let object = select::open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
     let explanation = explain(&object);
     connection.print(&explanation, || render(&explanation))
 }

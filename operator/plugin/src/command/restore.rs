@@ -42,8 +42,8 @@ pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(),
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid)
         .map_err(|error| FailureKind::Runtime.with_message(format!("{}: {error}", args.request)))?;
-    let what = format!("revert {}", args.request);
-    plan_and_submit(connection, &namespace, (&what, &args.change_set), |body| {
+    let action = format!("revert {}", args.request);
+    plan_and_submit(connection, &namespace, &action, &args.change_set, |body| {
         body.reverts = Some(id);
     })
     .await
@@ -61,8 +61,8 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
         )));
     };
     let namespace = connection.get_config_namespace(name).await?;
-    let what = format!("restore {} to {}", location.namespace, args.to);
-    plan_and_submit(connection, &namespace, (&what, &args.change_set), |body| {
+    let action = format!("restore {} to {}", location.namespace, args.to);
+    plan_and_submit(connection, &namespace, &action, &args.change_set, |body| {
         body.restore_to = Some(args.to);
     })
     .await
@@ -72,7 +72,8 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
 async fn plan_and_submit(
     connection: &Connection,
     namespace: &ConfigNamespace,
-    (what, args): (&str, &ChangeSetArgs),
+    action: &str,
+    args: &ChangeSetArgs,
     customize: impl FnOnce(&mut ChangeSetBody),
 ) -> Result<(), Failure> {
     let path = NamespacePath::parse(&namespace.spec.path)
@@ -81,12 +82,12 @@ async fn plan_and_submit(
     customize(&mut body);
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let plan = nodes.client.plan_change_set(&body).await;
-    let plan = plan.map_err(|error| nodes.to_failure(what, &error))?;
+    let plan = plan.map_err(|error| nodes.to_failure(action, &error))?;
     let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": planned_changes(&plan),
         "expectedRevision": plan.expected_revision});
     submit(
         connection,
-        args.to_request_args(Some(what)).build_request(spec)?,
+        args.to_request_args(Some(action)).build_request(spec)?,
         args.wait,
     )
     .await

@@ -39,7 +39,7 @@ impl Withdraw {
 /// Withdraws without showing the diff or prompting, because the request is the caller's own.
 pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), Failure> {
     let is_own = |request: &PublishRequest, user: &KubernetesUser| requester(request) == user.name;
-    let object = select::open_request(connection, args.name.as_deref(), ("of yours is open", is_own)).await?;
+    let object = select::open_request(connection, args.name.as_deref(), "of yours is open", is_own).await?;
     let digest = status_digest(&object);
     if digest.is_empty() {
         delete(connection, &object).await?;

@@ -19,11 +19,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::report::code_span;
 use crate::connection::{Connection, Object, Options};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::manifests;
 use crate::nodes::{NodeConnection, collect_pages};
+use crate::text::code_span;
 
 /// The effect of applying one manifest.
 #[derive(Debug, Default, Serialize)]
@@ -71,7 +71,7 @@ pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Obj
             ..ObjectPlan::default()
         };
         match resulting_request(connection, object, &mut planned).await? {
-            Ok(Some(spec)) => dry_run(connection, (&spec, &objects), &mut nodes_by_cluster, &mut planned).await?,
+            Ok(Some(spec)) => dry_run(connection, &spec, &objects, &mut nodes_by_cluster, &mut planned).await?,
             Ok(None) => {}
             Err(error) => planned.errors.push(error),
         }
@@ -162,7 +162,8 @@ async fn resulting_request(
 
 async fn dry_run(
     connection: &Connection,
-    (spec, objects): (&RequestSpec, &[Value]),
+    spec: &RequestSpec,
+    objects: &[Value],
     nodes_by_cluster: &mut BTreeMap<(String, String), NodeConnection>,
     planned: &mut ObjectPlan,
 ) -> Result<(), Failure> {

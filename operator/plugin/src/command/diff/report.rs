@@ -4,7 +4,7 @@ use super::plan::ObjectPlan;
 use crate::difference::impact_text;
 use crate::request::{admin_clause, colorize_diff, effective_text};
 use crate::table::{BAD, BOLD};
-use crate::text::sanitize;
+use crate::text::{longest_backtick_run, sanitize};
 use crate::warnings;
 
 /// Character budget shared by all code blocks. A GitHub comment is limited to 65536 characters.
@@ -74,18 +74,6 @@ pub(super) fn markdown(plans: &[ObjectPlan]) -> String {
     parts.join("\n")
 }
 
-fn longest_backtick_run(text: &str) -> usize {
-    let runs = text.split(|letter| letter != '`');
-    runs.map(str::len).max().unwrap_or_default()
-}
-
-/// Wraps `text` in a Markdown code span that its content cannot break out of.
-pub(super) fn code_span(text: &str) -> String {
-    let (text, longest) = (sanitize(text).replace('\n', " "), longest_backtick_run(text));
-    let (fence, space) = ("`".repeat(longest + 1), if longest > 0 { " " } else { "" });
-    format!("{fence}{space}{text}{space}{fence}")
-}
-
 /// Wraps `content` in a code block that it cannot break out of, truncated to the remaining `budget`. `None` if empty.
 fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<String> {
     let content = Some(sanitize(content.trim_end())).filter(|content| !content.is_empty())?;
@@ -103,6 +91,7 @@ fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::code_span;
 
     #[test]
     fn values_and_names_cannot_escape_markdown_code() {
