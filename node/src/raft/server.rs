@@ -8,21 +8,22 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use confman_core::causes::with_causes;
+use confman_replication::read;
 use confman_replication::snapshot::install;
 use confman_store::codec::CodecError;
 use confman_store::codec::wire;
 use confman_store::types::{AppendRequest, Vote};
 use confman_store::{SnapshotInbox, SnapshotManifest, SnapshotReceiver, StateReader};
 use futures::{Stream, StreamExt as _};
+use openraft::Snapshot;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::raft::SnapshotResponse;
-use openraft::{ReadPolicy, Snapshot};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Raft;
-use super::forward::serve::{ForwardHandler, serve};
+use super::forward_handler::{ForwardHandler, serve};
 use super::freshness::Freshness;
 use super::log_integrity::VoteGate;
 use super::membership::MembershipManager;
@@ -49,7 +50,7 @@ pub struct PeerService {
     pub freshness: Freshness,
     pub reporter: Reporter,
     pub membership: MembershipManager,
-    /// Whether this node may vote yet.
+    #[doc(hidden)]
     pub ballot: VoteGate,
     /// Bytes of forwarded writes in flight, by the member that sent them.
     pub forwarded: Shares<NodeId>,
@@ -148,7 +149,7 @@ impl Peer for PeerService {
     async fn read_index(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
         let linearizer = self
             .raft
-            .get_read_linearizer(ReadPolicy::ReadIndex)
+            .get_read_linearizer(read::POLICY)
             .await
             .map_err(|error| Status::unavailable(error.to_string()))?;
         let body = wire::encode_log_id(linearizer.read_log_id().log_id());
@@ -174,6 +175,11 @@ impl Peer for PeerService {
 }
 
 impl PeerService {
+    /// Tells whether this node may vote yet.
+    pub fn vote_gate(&self) -> &VoteGate {
+        &self.ballot
+    }
+
     /// Receives a snapshot and installs it.
     async fn install_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
         let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(undecodable)?;
@@ -191,7 +197,7 @@ impl PeerService {
 
     /// Rejects election RPCs until this node's log is confirmed intact.
     fn check_may_vote(&self) -> Result<(), Status> {
-        if self.ballot.is_open() {
+        if self.vote_gate().is_open() {
             return Ok(());
         }
         Err(Status::unavailable(
