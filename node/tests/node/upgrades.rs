@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use confman_api::cluster::TransferBody;
 use confman_core::principal::Principal;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
 use serde_json::{Value, json};
@@ -106,6 +107,43 @@ async fn the_release_upgrades_and_rolls_back_without_divergence() {
     for node in 0..3 {
         assert_reads(&cluster, node, written).await;
     }
+}
+
+/// Transfers leadership, and asserts that `to` wins its first election. Had it waited for a lease, it would have needed
+/// a second one, in a later term.
+async fn assert_prompt_transfer(cluster: &Cluster, from: u8, to: u8) {
+    let term = cluster.status(from).await.expect("a status").term;
+    let successor = cluster.status(to).await.expect("a status").node_id;
+    let (client, transfer) = (cluster.operator_client(from), TransferBody { to: Some(successor) });
+    // The leader refuses until a restarted successor has responded to it.
+    eventually("the transfer completes", async || {
+        client.transfer_leader(&transfer).await
+    })
+    .await;
+    assert_eq!(cluster.leader().await, to);
+    assert_eq!(cluster.status(to).await.expect("a status").term, term + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binary, which `make upgrades` builds"]
+async fn the_release_transfers_leadership_without_waiting_for_a_lease() {
+    let (released, _) = released_node();
+    let mut cluster = Cluster::prepare(Settings::nodes(3));
+    // The longest timeout allowed, so that a slow machine causes no other election.
+    cluster.set_binary_and_env(&released, "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", "10000");
+    (0..3).for_each(|node| cluster.start_node(node));
+    let mut cluster = bootstrap_with_admin_key(cluster).await;
+    let upgraded = cluster.leader().await;
+    let old = (upgraded + 1) % 3;
+    // Without the third voter, a successor needs the leader's vote, which a lease yields only to a transfer.
+    cluster.kill((upgraded + 2) % 3);
+    assert_prompt_transfer(&cluster, upgraded, old).await;
+
+    cluster.kill(upgraded);
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), ROLLBACK_WINDOW_ENV_VAR, "3600");
+    cluster.start_ready(upgraded).await;
+    assert_prompt_transfer(&cluster, old, upgraded).await;
+    assert_prompt_transfer(&cluster, upgraded, old).await;
 }
 
 async fn decide(by: &ApiClient, request: &Value, action: &str) {
