@@ -58,7 +58,6 @@ mod methods {
     use crate::harness::kubernetes::{Kubernetes, Origin};
     use crate::harness::nodes::LocalNodes;
     use crate::harness::people::TokenIssuer;
-    use crate::harness::processes::{MemoryUsage, Process};
     use crate::load::etcd::EtcdClient;
     use crate::load::http::RequestGenerator;
     use crate::load::large_state::LargeStateReport;
@@ -66,7 +65,7 @@ mod methods {
     use crate::story::{DemoContext, Step};
     use std::collections::BTreeSet;
     use std::path::{Path, PathBuf};
-    use std::process::{Command, ExitStatus};
+    use std::process::Command;
     use std::time::Duration;
 
     impl ActiveBackgroundFault {
@@ -122,9 +121,6 @@ mod methods {
     impl LocalNodes {
         pub fn empty(&mut self, ordinal: usize) -> anyhow::Result<()> { self.wipe_and_restart(ordinal) }
     }
-    impl MemoryUsage {
-        pub fn of(pid: u32) -> Self { Self::for_pid(pid) }
-    }
     impl Network {
         pub fn lay(nodes: usize) -> anyhow::Result<Self> { Self::create(nodes) }
         pub fn at(node: usize, command: &Command) -> Command { Self::wrap_command(node, command) }
@@ -134,11 +130,6 @@ mod methods {
     impl Operation {
         pub fn took(&self) -> Duration { self.latency() }
         pub fn touches(&self, argument0: (Duration, Duration)) -> bool { self.overlaps(argument0) }
-    }
-    impl Process {
-        pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> { self.exit_status() }
-        pub fn processor_time(&self) -> Duration { self.cpu_time() }
-        pub fn end(&mut self) { self.kill(); }
     }
     impl Random {
         #[must_use] pub fn branch(&self, number: usize) -> Self { self.fork(number) }

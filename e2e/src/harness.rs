@@ -1,6 +1,5 @@
 //! Starts nodes and Kubernetes clusters, and talks to them as a user would.
 
-pub mod certificates;
 pub mod console;
 pub mod helm;
 pub mod http;
@@ -14,4 +13,5 @@ pub(crate) mod prometheus;
 pub mod release;
 pub(crate) mod watcher;
 
+pub use confman_launcher::certificates;
 pub use confman_tidy::repository_root;

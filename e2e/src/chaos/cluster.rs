@@ -3,22 +3,23 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use confman_api::client::OperatorClient;
 use confman_api::internal::{MemberRole, NodeStatus};
+use confman_launcher::node::{Addresses, DEFAULT_PORTS};
+use confman_launcher::wait::poll;
 
 use super::network::{Network, node_ip};
 use super::volume::Volume;
 pub use crate::compat::chaos_cluster::*;
-use crate::harness::nodes::{Addresses, ClusterFixture, bootstrap, check_ready};
+use crate::harness::nodes::{ClusterFixture, bootstrap, check_ready};
 use crate::harness::people::TokenIssuer;
 use crate::harness::processes::{Process, workspace_binary};
 
 /// Timeout for any expected condition; long enough for a slow, busy machine.
 pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Frequent snapshots and a short retained log, so that nodes that were down must catch up from a snapshot.
 const SNAPSHOT_ENV: [(&str, &str); 2] = [
@@ -64,6 +65,7 @@ impl Cluster {
     pub async fn start(count: usize, _: Option<&'static str>, (dir, logs): (&Path, &Path)) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(dir)?;
         let network = Network::create(count)?;
+        let node_addresses = |node| Addresses::new(node_ip(node), DEFAULT_PORTS);
         let addresses: Vec<_> = (0..count).map(node_addresses).collect();
         let mut nodes = Vec::new();
         for (number, addresses) in addresses.iter().enumerate() {
@@ -146,11 +148,8 @@ impl Cluster {
     pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
         let tls = self.dir.join(format!("tls-{node}"));
         let Node { addresses, volume, .. } = &self.nodes[node];
-        let paths = (volume.data_dir(), tls);
-        let paths = (paths.0.as_path(), paths.1.as_path());
-        let command = self
-            .fixture
-            .node_command(&self.binary, paths, (addresses, &node_ip(node)))?;
+        let (data, ip) = (volume.data_dir(), node_ip(node));
+        let command = self.fixture.node_command(&self.binary, data, tls, addresses, &ip)?;
         let incarnation = self.starts[node].fetch_add(1, Ordering::SeqCst);
         let mut command = Network::wrap_command(node, &command);
         command.envs(SNAPSHOT_ENV).envs(FAKETIME_ENV);
@@ -246,25 +245,7 @@ fn find_faketime_library() -> anyhow::Result<PathBuf> {
 }
 
 /// Polls `check` until it succeeds; after `WAIT_TIMEOUT`, fails with its last error.
-pub async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    loop {
-        match check().await {
-            Ok(found) => return Ok(found),
-            Err(error) if Instant::now() > deadline => {
-                return Err(error.context(format!("{what}: not within {} s", WAIT_TIMEOUT.as_secs())));
-            }
-            Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
-        }
-    }
-}
-
-fn node_addresses(node: usize) -> Addresses {
-    let at = |port: u16| format!("{}:{port}", node_ip(node));
-    Addresses {
-        http: at(8080),
-        internal: at(8444),
-        peer: at(8445),
-        metrics: at(9090),
-    }
+pub async fn eventually<T>(what: &str, check: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let result = poll(WAIT_TIMEOUT, check).await;
+    result.with_context(|| format!("{what}: not within {} s", WAIT_TIMEOUT.as_secs()))
 }

@@ -9,9 +9,10 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use confman_api::client::OperatorClient;
 use confman_api::internal::{Identity, InitialiseRequest, MemberRole};
+use confman_launcher::node::Addresses;
 
+pub(crate) use self::fixture::ClusterFixture;
 use self::fixture::SERVICE_ACCOUNTS_DIR;
-pub(crate) use self::fixture::{Addresses, ClusterFixture};
 use crate::harness::http::Connection;
 use crate::harness::processes::{Process, free_ports, workspace_binary};
 
@@ -65,14 +66,15 @@ impl LocalNodes {
     pub async fn start(options: &Options) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(&options.folder)?;
         let ports = free_ports(options.nodes * 4)?;
-        let addresses: Vec<_> = ports.chunks_exact(4).map(addresses_from_ports).collect();
+        let (ports, _) = ports.as_chunks();
+        let addresses: Vec<_> = ports.iter().map(|ports| Addresses::new("127.0.0.1", *ports)).collect();
         let (mut nodes, mut commands) = (Vec::new(), Vec::new());
         for (ordinal, address) in addresses.iter().enumerate() {
             let name = node_name(ordinal);
             let dir = options.folder.join(&name);
             std::fs::create_dir_all(&dir).with_context(|| format!("create {}", dir.display()))?;
             let (data, tls) = (dir.join("data"), dir.join("tls"));
-            let mut command = fixture.node_command(&options.program, (&data, &tls), (address, "127.0.0.1"))?;
+            let mut command = fixture.node_command(&options.program, data, tls, address, "127.0.0.1")?;
             nodes.push(Process::start(&name, &mut command, &options.folder)?);
             commands.push(command);
         }
@@ -192,15 +194,5 @@ pub(crate) async fn bootstrap(
             START_TIMEOUT.as_secs()
         );
         tokio::time::sleep(POLL_INTERVAL).await;
-    }
-}
-
-fn addresses_from_ports(ports: &[u16]) -> Addresses {
-    let at = |index: usize| format!("127.0.0.1:{}", ports.get(index).copied().unwrap_or_default());
-    Addresses {
-        http: at(0),
-        internal: at(1),
-        peer: at(2),
-        metrics: at(3),
     }
 }

@@ -48,15 +48,21 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         ],
     ),
     ("confman-audit-verifier", &[]),
+    ("confman-launcher", &[]),
     ("confman-tidy", &[]),
     (
         "confman-e2e",
-        &["confman-api", "confman-audit-verifier", "confman-tidy"],
+        &[
+            "confman-api",
+            "confman-audit-verifier",
+            "confman-launcher",
+            "confman-tidy",
+        ],
     ),
 ];
 
 /// Crates that the tests of any crate may use, besides test support.
-const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
+const ALLOWED_IN_TESTS: [&str; 3] = ["confman-api", "confman-core", "confman-launcher"];
 
 /// Test-support crates need no row in [`ALLOWED_DEPENDENCIES`], and may only be dev-dependencies.
 fn is_test_support(name: &str) -> bool {

@@ -8,9 +8,8 @@ use confman_node::cli::audit::{Anchor, VerifiedExport, VerifyError, verify};
 use confman_testing::alter::{edits, moves, rechained};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::{HttpRequest, HttpResponse};
-use crate::process::NODE_BINARY;
 use crate::status::start_admin_cluster;
 use crate::workflow::{APPS, publish};
 

@@ -5,9 +5,9 @@ use confman_api::internal::InitialiseRequest;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::ClusterId;
 use confman_core::outcome::{Outcome, Rejection};
+use confman_launcher::wait::eventually;
 
 use crate::cluster::{Cluster, Settings};
-use crate::wait::eventually;
 
 fn problem(error: ClientError) -> Problem {
     match error {
@@ -138,7 +138,7 @@ async fn empty_volume_at_member_address_cannot_impersonate_member() {
 #[tokio::test(flavor = "multi_thread")]
 async fn volume_of_another_cluster_fails_at_startup() {
     let mut cluster = Cluster::running(Settings::nodes(1)).await;
-    cluster.process(0).stop("-TERM").await;
+    cluster.process(0).stop("TERM").await;
     let old = cluster.data_dir(0);
     let mut other = Cluster::prepare(Settings::nodes(1));
     std::fs::rename(&old, other.data_dir(0)).expect("the volume can be moved");

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use confman_core::access::Role;
+use confman_launcher::wait::eventually;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
@@ -12,7 +13,6 @@ use crate::metrics::scrape;
 use crate::recovery::{back_up, file_url, new_cluster, output_text, run_node_command, start};
 use crate::status::start_admin_cluster;
 use crate::streams::WatchRequest;
-use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Encrypted before it enters the log.

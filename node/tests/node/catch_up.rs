@@ -6,13 +6,12 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use confman_core::access::Role;
+use confman_launcher::wait::eventually;
 use serde_json::json;
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::HttpResponse;
 use crate::metrics::{metric, wait_metric};
-use crate::process::NODE_BINARY;
-use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Writes `key` in `/apps` directly, without checking the response.

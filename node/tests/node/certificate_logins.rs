@@ -3,17 +3,18 @@
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::identity::Identity;
 use confman_core::principal::Principal;
+use confman_launcher::certificates::Leaf;
+use confman_launcher::wait::eventually;
 use confman_node::net::tls::CertificateRole;
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose};
 use reqwest::{Client, Method, Response};
 use serde_json::{Value, json};
 
-use crate::certificates::{self, TestCa, tls_client};
+use crate::certificates::{TestCa, tls_client};
 use crate::cluster::{Cluster, Settings};
-use crate::wait::eventually;
 
 /// Issues a client certificate and key for the user `name` in `group`.
-fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> certificates::TlsIdentity {
+fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> Leaf {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, name);
     params.distinguished_name.push(DnType::OrganizationName, group);
@@ -36,7 +37,7 @@ impl TlsCluster {
         let mut cluster = Cluster::prepare(settings);
         let authority = TestCa::new();
         let identity = authority.issue(CertificateRole::Node, &cluster.id, cluster.ip(0));
-        identity.write(&tls, &authority);
+        authority.write(&identity, &tls);
         cluster.start_node(0);
         let mut body = cluster.bootstrap_request();
         body.root_admins
@@ -54,7 +55,7 @@ impl TlsCluster {
     }
 
     /// Builds a client that presents the certificate `login`, if any.
-    fn client(&self, login: Option<&certificates::TlsIdentity>) -> Client {
+    fn client(&self, login: Option<&Leaf>) -> Client {
         let tls = tls_client(Some(&self.authority), login);
         // Client certificates are checked in the handshake, so use a new connection for each request.
         let builder = Client::builder()

@@ -15,6 +15,9 @@ use confman_core::ids::{ClusterId, Timestamp};
 use confman_core::namespace::Workflow;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
+use confman_launcher::node::{Addresses, DEFAULT_PORTS, LoopbackNetwork, NodeConfig};
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use confman_node::auth::api_keys::{digest_of, generate};
 use confman_node::net::tls::CertificateRole;
 use reqwest::Method;
@@ -23,15 +26,13 @@ use tempfile::TempDir;
 use crate::certificates::TestCa;
 use crate::http::{ApiClient, HttpRequest};
 use crate::people::Stamper;
-use crate::process::{NODE_BINARY, Process};
-use crate::wait::eventually;
 
 pub(crate) const BOOTSTRAP_TOKEN: &str = "one-use-token";
 const ENCRYPTION_KEYS: &str = "first:c2l4dGVlbiBieXRlcyBhbmQgc2l4dGVlbiBtb3JlLi4=\n";
-const HTTP_PORT: u16 = 8080;
-pub(crate) const INTERNAL_PORT: u16 = 8444;
-pub(crate) const PEER_PORT: u16 = 8445;
-const METRICS_PORT: u16 = 9090;
+pub(crate) const INTERNAL_PORT: u16 = DEFAULT_PORTS[1];
+pub(crate) const PEER_PORT: u16 = DEFAULT_PORTS[2];
+/// Path of the `confman-node` binary under test.
+pub(crate) const NODE_BINARY: &str = env!("CARGO_BIN_EXE_confman-node");
 
 /// Configuration of a test cluster.
 #[derive(Clone)]
@@ -103,7 +104,7 @@ pub(crate) struct Cluster {
     pub(crate) stranger_key: String,
     settings: Settings,
     binary: PathBuf,
-    network: [u8; 2],
+    network: LoopbackNetwork,
     processes: Vec<Option<Process>>,
     dir: TempDir,
 }
@@ -125,7 +126,6 @@ impl Cluster {
 
     /// Like `prepare`, but with a fixed cluster ID, for reusing existing volumes.
     pub(crate) fn prepare_with_id(settings: Settings, id: &str) -> Self {
-        let unique = *uuid::Uuid::new_v4().as_bytes();
         let id = ClusterId::parse(id).expect("a UUID is an id");
         let key = || generate("test").expect("randomness is there");
         let cluster = Self {
@@ -134,7 +134,7 @@ impl Cluster {
             authority: TestCa::new(),
             reader_key: key(),
             stranger_key: key(),
-            network: [20 + unique[0] % 200, unique[1]],
+            network: LoopbackNetwork::random(),
             processes: (0..settings.nodes + settings.spares).map(|_| None).collect(),
             settings,
             binary: NODE_BINARY.into(),
@@ -228,24 +228,27 @@ impl Cluster {
     }
 
     pub(crate) fn ip(&self, index: u8) -> IpAddr {
-        let [first, second] = self.network;
-        IpAddr::V4(Ipv4Addr::new(127, first, second, index + 1))
+        self.network.ip(index).into()
+    }
+
+    fn addresses(&self, index: u8) -> Addresses {
+        Addresses::new(self.ip(index), DEFAULT_PORTS)
     }
 
     pub(crate) fn peer_address(&self, index: u8) -> String {
-        format!("{}:{PEER_PORT}", self.ip(index))
+        self.addresses(index).peer
     }
 
     pub(crate) fn http_address(&self, index: u8) -> String {
-        format!("{}:{HTTP_PORT}", self.ip(index))
+        self.addresses(index).http
     }
 
     pub(crate) fn metrics_address(&self, index: u8) -> String {
-        format!("{}:{METRICS_PORT}", self.ip(index))
+        self.addresses(index).metrics
     }
 
     pub(crate) fn internal_url(&self, index: u8) -> String {
-        format!("https://{}:{INTERNAL_PORT}", self.ip(index))
+        self.addresses(index).internal_url()
     }
 
     /// Starts node `index`, reusing its volume if it has one.
@@ -253,11 +256,11 @@ impl Cluster {
         let tls = self.path(&format!("tls-{index}"));
         if !tls.exists() {
             let identity = self.authority.issue(CertificateRole::Node, &self.id, self.ip(index));
-            identity.write(&tls, &self.authority);
+            self.authority.write(&identity, &tls);
         }
-        let command = self.node_command(index, &tls);
+        let command = self.node_command(index, tls);
         let log = self.path(&format!("log-{index}"));
-        self.processes[usize::from(index)] = Some(Process::start(command, &log));
+        self.processes[usize::from(index)] = Some(Process::spawn(command, &log));
     }
 
     /// Starts node `index` and waits until it is ready.
@@ -288,33 +291,28 @@ impl Cluster {
         self.settings.environment.push((variable, value.to_owned()));
     }
 
-    fn node_command(&self, index: u8, tls: &Path) -> Command {
-        let ip = self.ip(index);
+    fn node_command(&self, index: u8, tls_dir: PathBuf) -> Command {
         let own_keys = self.path(&format!("keys-{index}"));
-        let keys = if own_keys.exists() { own_keys } else { self.path("keys") };
-        let launcher = self.settings.launcher.iter().map(Path::new);
+        let config = NodeConfig {
+            cluster_id: self.id.as_str(),
+            addresses: &self.addresses(index),
+            data_dir: self.data_dir(index),
+            tls_dir,
+            api_keys_dir: if own_keys.exists() { own_keys } else { self.path("keys") },
+            bootstrap_token_file: self.path("token"),
+        };
+        let settings = &self.settings;
+        let launcher = settings.launcher.iter().map(Path::new);
         let words: Vec<_> = launcher.chain([self.binary.as_path()]).collect();
         let mut command = Command::new(words[0]);
         command
             .args(&words[1..])
             .arg("run")
-            .env("CONFMAN_DATA_DIR", self.data_dir(index))
-            .env("CONFMAN_HTTP_ADDRESS", self.http_address(index))
-            .env("CONFMAN_INTERNAL_ADDRESS", format!("{ip}:{INTERNAL_PORT}"))
-            .env("CONFMAN_PEER_ADDRESS", self.peer_address(index))
-            .env("CONFMAN_METRICS_ADDRESS", self.metrics_address(index))
-            .env("CONFMAN_ADVERTISE", self.peer_address(index))
-            .env("CONFMAN_TLS_DIR", tls)
-            .env("CONFMAN_API_KEYS_DIR", keys)
-            .env("CONFMAN_BOOTSTRAP_TOKEN_FILE", self.path("token"))
-            .env("CONFMAN_CLUSTER_ID", self.id.as_str())
-            .env(
-                "CONFMAN_SNAPSHOT_LOG_BYTES",
-                self.settings.snapshot_log_bytes.to_string(),
-            )
-            .env("CONFMAN_LOGIN_FAILURES", self.settings.login_failures.to_string())
-            .env("CONFMAN_KEEP_LOG_ENTRIES", self.settings.keep_log_entries.to_string())
-            .envs(self.settings.environment.iter().cloned());
+            .envs(config.into_env())
+            .env("CONFMAN_SNAPSHOT_LOG_BYTES", settings.snapshot_log_bytes.to_string())
+            .env("CONFMAN_LOGIN_FAILURES", settings.login_failures.to_string())
+            .env("CONFMAN_KEEP_LOG_ENTRIES", settings.keep_log_entries.to_string())
+            .envs(settings.environment.iter().cloned());
         if self.encryption_keys_path().exists() {
             command.env("CONFMAN_SEALING_KEYS", self.encryption_keys_path());
         }

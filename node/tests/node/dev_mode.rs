@@ -4,11 +4,12 @@ use std::io::{BufRead as _, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
+use confman_launcher::processes::Process;
 use reqwest::Method;
 use serde_json::json;
 
+use crate::cluster::NODE_BINARY;
 use crate::http::{HttpRequest, HttpResponse, get};
-use crate::process::{NODE_BINARY, Process};
 
 /// The details parsed from the startup banner of `confman-node dev`.
 pub(crate) struct DevBanner {
@@ -31,7 +32,7 @@ impl DevBanner {
 }
 
 pub(crate) fn read_banner(process: &mut Process) -> DevBanner {
-    let out = process.child().stdout.take().expect("standard output is a pipe");
+    let out = process.take_stdout().expect("standard output is a pipe");
     let mut lines = BufReader::new(out).lines().map(|line| line.expect("text"));
     let first = lines.next().expect("a first line");
     let key = lines.next().expect("a second line");
@@ -64,7 +65,7 @@ async fn dev_mode_serves_values_and_removes_temporary_data() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut command = Command::new(NODE_BINARY);
     command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::start(command, &dir.path().join("log"));
+    let mut process = Process::spawn(command, &dir.path().join("log"));
     let banner = read_banner(&mut process);
 
     let url = format!("{}/api/v1/config/greeting", banner.url);
@@ -98,7 +99,7 @@ async fn dev_mode_serves_values_and_removes_temporary_data() {
     );
 
     assert!(banner.data_dir.exists());
-    let status = process.stop("-INT").await;
+    let status = process.stop("INT").await;
     assert_eq!(status.code(), Some(0));
     assert!(!banner.data_dir.exists(), "the temporary folder is gone");
 }
@@ -117,7 +118,7 @@ async fn quickstart_script_drafts_publishes_and_rolls_back() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut command = Command::new(NODE_BINARY);
     command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::start(command, &dir.path().join("log"));
+    let mut process = Process::spawn(command, &dir.path().join("log"));
     let dev = read_banner(&mut process);
     let script = quickstart_script();
     let calls = script
@@ -149,7 +150,7 @@ async fn quickstart_script_drafts_publishes_and_rolls_back() {
         printed.trim_end().ends_with('}') && printed.contains("\"version\":3"),
         "{printed}"
     );
-    process.stop("-INT").await;
+    process.stop("INT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -162,7 +163,7 @@ async fn dev_mode_keeps_explicit_data_dir() {
             .args(["dev", "--port", "0", "--data-dir"])
             .arg(&data)
             .stdout(Stdio::piped());
-        let mut process = Process::start(command, &dir.path().join("log"));
+        let mut process = Process::spawn(command, &dir.path().join("log"));
         let banner = read_banner(&mut process);
         let url = format!("{}/api/v1/config/round", banner.url);
         let request = HttpRequest::new(Method::PUT, url, Some(&banner.key)).body("application/json", round.to_string());
@@ -170,7 +171,7 @@ async fn dev_mode_keeps_explicit_data_dir() {
         assert_eq!(written.json()["version"].as_u64(), Some(round), "{}", written.text);
         let whoami = banner.get(&banner.ada, "/whoami").await;
         assert_eq!(whoami.json()["principal"], "user:dev/ada", "{}", whoami.text);
-        process.stop("-TERM").await;
+        process.stop("TERM").await;
     }
 }
 
@@ -181,7 +182,7 @@ async fn printed_commands_approve_sample_and_survive_restart() {
         let mut command = Command::new(NODE_BINARY);
         command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
         command.arg(dir.path().join("data")).stdout(Stdio::piped());
-        let mut process = Process::start(command, &dir.path().join("log"));
+        let mut process = Process::spawn(command, &dir.path().join("log"));
         let banner = read_banner(&mut process);
         (process, banner)
     };
@@ -203,7 +204,7 @@ async fn printed_commands_approve_sample_and_survive_restart() {
     assert!(!printed.contains("/problems/"), "{printed}");
     assert!(printed.contains("Black Friday"), "{printed}");
     assert!(printed.ends_with("currency=EUR\nrate_limit=1000\n"), "{printed}");
-    process.stop("-INT").await;
+    process.stop("INT").await;
 
     let (_process, banner) = start();
     assert!(!banner.commands.contains("approve"), "{}", banner.commands);

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use confman_core::proposal::Command;
 use confman_core::value::ConfigValue;
+use confman_launcher::wait::eventually;
 use confman_store::EncodedProposal;
 use confman_store::types::Entry;
 use futures::stream;
@@ -13,7 +14,6 @@ use openraft::storage::{RaftLogReader as _, RaftStateMachine as _};
 use crate::cluster::Cluster;
 use crate::http::HttpResponse;
 use crate::status::start_with_compare_interval;
-use crate::wait::eventually;
 
 /// Exit code of a node that stops because its state cannot be trusted.
 const FAULT_EXIT_CODE: i32 = 70;

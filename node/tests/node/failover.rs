@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Instant;
 
+use confman_launcher::wait::{DEADLINE, eventually};
 use confman_node::raft::wire::Frame;
 use confman_store::codec::wire;
 use confman_store::types::{SnapshotMeta, StoredMembership, Vote};
@@ -15,7 +16,6 @@ use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
 use crate::http::ApiClient;
 use crate::renewal::{peer_clients, raft_node_id};
-use crate::wait::{DEADLINE, eventually};
 use crate::workflow::{declare_apps, publish, read_value};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -110,7 +110,7 @@ async fn follower_shutdown_ignores_idle_append_stream() {
 }
 
 async fn assert_stops_promptly(cluster: &mut Cluster, node: u8) {
-    let status = cluster.process(node).stop("-TERM").await;
+    let status = cluster.process(node).stop("TERM").await;
     assert_eq!(status.code(), Some(0));
     let log = cluster.log(node);
     assert!(
@@ -327,7 +327,7 @@ async fn writes_to_hung_leader_return_after_new_election() {
     cluster.kill(fresh);
     cluster.start_ready(fresh).await;
     catch_up::write(&cluster, connected, "word", "before").await;
-    cluster.process(leader).signal("-STOP");
+    cluster.process(leader).signal("STOP").expect("the signal is sent");
     let (sent, never_sent) = tokio::join!(
         catch_up::try_write(&cluster, connected, "word", "sent"),
         catch_up::try_write(&cluster, fresh, "word", "never sent"),

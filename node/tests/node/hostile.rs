@@ -6,11 +6,11 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use confman_core::access::Role;
+use confman_launcher::wait::DEADLINE;
 use serde_json::{Value, json};
 
 use crate::bad_input::{audit_event_count, parse_raw_response};
 use crate::cluster::{Cluster, Settings};
-use crate::wait::DEADLINE;
 use crate::workflow::APPS;
 
 const COLOUR: &str = "/api/v1/config/apps/colour";
@@ -324,7 +324,7 @@ fn send(address: &str, bytes: &[u8]) -> String {
 
 /// Returns the resident set size of node 0.
 fn resident_bytes(cluster: &mut Cluster) -> u64 {
-    let status = format!("/proc/{}/status", cluster.process(0).child().id());
+    let status = format!("/proc/{}/status", cluster.process(0).id());
     let status = std::fs::read_to_string(status).expect("the node runs");
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let kibibytes = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::problem::{Problem, ProblemType};
+use confman_launcher::wait::eventually;
 use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::HeaderMap;
 use serde::Serialize;
 
 use crate::certificates::tls_client;
-use crate::wait::eventually;
 
 /// A fully buffered HTTP response.
 #[derive(Debug)]

@@ -4,6 +4,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use confman_api::cluster::TransferBody;
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use futures::future::join_all;
 
 use crate::catch_up::try_write;
@@ -11,8 +13,6 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::HttpResponse;
 use crate::metrics::metric;
 use crate::pressure::assert_overloaded;
-use crate::process::Process;
-use crate::wait::eventually;
 use crate::workflow::read_value;
 
 /// Blocks every `fsync` of a node until dropped, by attaching `strace` with delay injection.
@@ -23,9 +23,9 @@ impl HungDisk {
         let mut command = Command::new("strace");
         command.args(["-f", "-e", "trace=fsync,fdatasync"]);
         command.args(["-e", "inject=fsync,fdatasync:delay_enter=600000000"]);
-        command.args(["-p", &cluster.process(node).child().id().to_string()]);
+        command.args(["-p", &cluster.process(node).id().to_string()]);
         let log = cluster.path(&format!("strace-{node}"));
-        let tracer = Process::start(command, &log);
+        let tracer = Process::spawn(command, &log);
         eventually("the tracer is attached", async || {
             let log = std::fs::read_to_string(&log).unwrap_or_default();
             log.contains("attached").then_some(()).ok_or(log)
@@ -35,7 +35,7 @@ impl HungDisk {
     }
 
     async fn release(mut self) {
-        self.0.stop("-INT").await;
+        self.0.stop("INT").await;
     }
 }
 

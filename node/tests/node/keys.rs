@@ -156,7 +156,7 @@ async fn long_poll_with_revoked_key_returns_unauthorized() {
     );
     let waiting = bot.get(&path);
     let revoking = async {
-        crate::wait::eventually("it waits", async || {
+        confman_launcher::wait::eventually("it waits", async || {
             let metrics = crate::http::get(&format!("http://{}/metrics", dev.node.addresses().metrics), None).await;
             let metrics = metrics.expect("an answer").text;
             let waits = metrics.lines().any(|line| line == "confman_watchers 1");
@@ -203,7 +203,7 @@ async fn keys_command_issues_lists_revokes_and_reports_errors() {
     std::fs::write(&file, format!("{}\n", dev.key)).expect("the file can be written");
     let url = format!("http://{}", dev.node.addresses().http);
     let keys = async |arguments: &[&str]| {
-        let mut command = tokio::process::Command::new(crate::process::NODE_BINARY);
+        let mut command = tokio::process::Command::new(crate::cluster::NODE_BINARY);
         command.arg("keys").args(arguments).args(["--server", &url]);
         let output = command.arg("--api-key-file").arg(&file).output().await;
         let output = output.expect("the program runs");

@@ -2,13 +2,14 @@
 
 use std::process::{Command, Stdio};
 
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use reqwest::Method;
 use serde_json::Value;
 
+use crate::cluster::NODE_BINARY;
 use crate::dev_mode::read_banner;
 use crate::http::{HttpRequest, send_raw};
-use crate::process::{NODE_BINARY, Process};
-use crate::wait::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn json_log_has_correlation_id_and_no_credentials() {
@@ -19,7 +20,7 @@ async fn json_log_has_correlation_id_and_no_credentials() {
         .args(["dev", "--port", "0", "--log-format", "json"])
         .env("CONFMAN_LOG", "trace")
         .stdout(Stdio::piped());
-    let mut process = Process::start(command, &path);
+    let mut process = Process::spawn(command, &path);
     let banner = read_banner(&mut process);
     let url = format!("{}/api/v1/config/greeting", banner.url);
     let wrong_key = "confman_prod_wrong-key-canary";
@@ -42,7 +43,7 @@ async fn json_log_has_correlation_id_and_no_credentials() {
     assert_eq!(line["trace_id"].as_str(), Some(traces[1].as_str()));
     assert!(line["timestamp"].is_string() && line["target"].is_string(), "{line}");
 
-    process.stop("-TERM").await;
+    process.stop("TERM").await;
     let log = std::fs::read_to_string(&path).expect("the log can be read");
     for line in log.lines() {
         assert!(
@@ -60,7 +61,7 @@ async fn correlation_id_is_echoed_or_replaced_when_invalid() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut command = Command::new(NODE_BINARY);
     command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::start(command, &dir.path().join("log"));
+    let mut process = Process::spawn(command, &dir.path().join("log"));
     let banner = read_banner(&mut process);
     for (method, path, status) in [(Method::GET, "/nothing", 404), (Method::DELETE, "/health", 405)] {
         let request =

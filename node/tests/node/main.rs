@@ -1,6 +1,6 @@
 //! Integration tests that run nodes as real processes over real sockets.
 //!
-//! `cluster`, `process`, `http` and `wait` form the harness; most other modules test one feature each.
+//! `cluster` and `http` form the harness, on top of `confman-launcher`; most other modules test one feature each.
 
 mod audit;
 mod audit_values;
@@ -35,7 +35,6 @@ mod object_storage;
 mod old_volumes;
 mod people;
 mod pressure;
-mod process;
 mod projection;
 mod proxy;
 mod reading;
@@ -60,7 +59,6 @@ mod upgrades;
 mod values;
 mod view_cache;
 mod views;
-mod wait;
 mod waiting;
 mod warnings;
 mod watching;

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
 use confman_api::problem::ProblemType;
+use confman_launcher::wait::eventually;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::cluster::{Cluster, Settings};
 use crate::http::HttpResponse;
 use crate::status::{member_at, start_admin_cluster};
-use crate::wait::eventually;
 use crate::workflow::reader_client;
 
 const MEMBERSHIP: &str = "/admin/membership";

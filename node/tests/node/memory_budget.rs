@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use confman_api::problem::ProblemType;
+use confman_launcher::wait::eventually;
 use futures::future::join_all;
 use http_body_util::StreamBody;
 use hyper::body::Frame;
@@ -16,7 +17,6 @@ use crate::bad_input::parse_raw_response;
 use crate::catch_up::cluster;
 use crate::cluster::{Cluster, Settings};
 use crate::http::{http2_client, send_raw};
-use crate::wait::eventually;
 
 async fn small_node() -> Cluster {
     cluster(Settings::nodes(1).with_env("CONFMAN_MEMORY_LIMIT", (256_u64 << 20).to_string())).await

@@ -6,11 +6,11 @@ use std::path::Path;
 use confman_api::problem::ProblemType;
 use confman_api::routes::ROUTES;
 use confman_core::access::Role;
+use confman_launcher::wait::eventually;
 use confman_node::telemetry::metrics::{CONTENT_TYPE, Metrics};
 
 use crate::cluster::{Cluster, Settings};
 use crate::http::{HttpResponse, get};
-use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Scrapes node `index` and returns the value of the metric `name`.

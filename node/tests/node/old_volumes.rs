@@ -3,12 +3,12 @@
 
 use std::process::Command;
 
+use confman_launcher::wait::eventually;
 use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
 use crate::membership::{post, put};
 use crate::status::{start_admin_cluster, start_with_compare_interval};
-use crate::wait::eventually;
 
 /// Copies the volume of `node`, then replicates more writes to it. Returns the log index of the last write.
 async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {

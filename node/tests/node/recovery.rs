@@ -8,19 +8,18 @@ use confman_api::cluster::{BackupView, BackupsView};
 use confman_api::problem::ProblemType;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::RequestState;
+use confman_launcher::wait::eventually;
 use reqwest::Method;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::HttpResponse;
 use crate::membership::join;
 use crate::metrics::scrape;
-use crate::process::NODE_BINARY;
 use crate::s3::S3Server;
 use crate::status::start_admin_cluster;
 use crate::streams::WatchRequest;
-use crate::wait::eventually;
 use crate::workflow::{APPS, declare_apps, expect_request, publish, read_value, reader_client};
 
 pub(crate) async fn send_request(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> HttpResponse {

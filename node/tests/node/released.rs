@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use confman_node::tasks::webhooks::Options;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
@@ -15,15 +16,13 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::{HttpRequest, HttpResponse};
 use crate::membership::status;
 use crate::metrics::scrape;
-use crate::process::NODE_BINARY;
 use crate::recovery::{
     assert_audit_chain_valid, file_url, new_cluster, output_text, run_node_command, send_request, start,
 };
-use crate::wait::eventually;
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";

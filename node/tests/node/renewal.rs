@@ -1,5 +1,6 @@
 //! Tests certificate renewal on running nodes, and that a certificate is valid only for its own member.
 
+use confman_launcher::wait::eventually;
 use confman_node::net::tls::{CertificateRole, NodeCertificate, TlsDirectory};
 use confman_node::raft::channel::Connector;
 use confman_node::raft::peers::{MemberClients, Peers};
@@ -7,21 +8,22 @@ use confman_node::raft::wire::{Frame, LocalPeer};
 use confman_store::Member;
 use serde_json::json;
 
-use crate::certificates::TestCa;
+use crate::certificates::{TestCa, parameters};
 use crate::cluster::{Cluster, INTERNAL_PORT, PEER_PORT, Settings};
 use crate::membership::put;
 use crate::metrics::scrape;
 use crate::status::start_admin_cluster;
 use crate::trust::is_accepted;
-use crate::wait::eventually;
 
 /// Issues every node a new certificate from `issuer` and waits until each has loaded it.
 async fn renew(cluster: &Cluster, issuer: &TestCa, trusted: &[&TestCa]) {
+    let trusted: String = trusted.iter().map(|authority| authority.certificate()).collect();
     let reload_count = |index: u8| cluster.log(index).matches("a new certificate is in use").count();
     for index in 0..3 {
         let before = reload_count(index);
         let identity = issuer.issue(CertificateRole::Node, &cluster.id, cluster.ip(index));
-        identity.write_trusting(&cluster.path(&format!("tls-{index}")), trusted);
+        let written = identity.write(&cluster.path(&format!("tls-{index}")), &trusted);
+        written.expect("the files can be written");
         eventually(&format!("node {index} shows its new certificate"), async || {
             let now = reload_count(index);
             (now > before).then_some(()).ok_or(now)
@@ -53,9 +55,9 @@ async fn certificates_and_ca_rotate_without_restart() {
 async fn expired_and_foreign_certificates_are_rejected_and_counted() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     let expired = |holder| {
-        let past = rcgen::date_time_ymd(2002, 1, 1);
-        let end = |params: &mut rcgen::CertificateParams| params.not_after = past;
-        cluster.authority.issue_with(holder, &cluster.id, cluster.ip(0), end)
+        let mut parameters = parameters(holder, &cluster.id, cluster.ip(0));
+        parameters.not_after = rcgen::date_time_ymd(2002, 1, 1);
+        cluster.authority.sign(&parameters)
     };
     assert!(!is_accepted(&cluster, PEER_PORT, Some(&expired(CertificateRole::Node))).await);
     assert!(!is_accepted(&cluster, INTERNAL_PORT, Some(&expired(CertificateRole::Courier))).await);

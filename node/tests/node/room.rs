@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use confman_api::problem::ProblemType;
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use reqwest::Method;
 use rustix::fs::FallocateFlags;
 
 use crate::catch_up::{self, try_write};
-use crate::cluster::Settings;
+use crate::cluster::{NODE_BINARY, Settings};
 use crate::dev_mode::read_banner;
 use crate::http::{ApiClient, HttpRequest};
-use crate::process::{NODE_BINARY, Process};
-use crate::wait::eventually;
 
 /// Shell script that mounts a small tmpfs as the volume, in a private mount namespace, and then execs the node.
 const START_SCRIPT: &str = "mount -t tmpfs -o size=256m tmpfs \"$1\" && exec \"$0\" dev --port 0 --data-dir \"$1\"";
@@ -29,8 +29,8 @@ fn fill(dir: &Path) {
 }
 
 /// Translates an absolute `path` in the mount namespace of `process` to one that this process can open.
-fn path_in_mount_namespace(process: &mut Process, path: &Path) -> PathBuf {
-    format!("/proc/{}/root{}", process.child().id(), path.display()).into()
+fn path_in_mount_namespace(process: &Process, path: &Path) -> PathBuf {
+    format!("/proc/{}/root{}", process.id(), path.display()).into()
 }
 
 /// One node on a 256 MiB volume.
@@ -50,10 +50,10 @@ impl SmallVolumeNode {
         let mut command = Command::new("unshare");
         command.args(["--map-root-user", "--mount", "sh", "-c", START_SCRIPT, NODE_BINARY]);
         command.arg(&volume).stdout(Stdio::piped());
-        let mut process = Process::start(command, &dir.path().join("log"));
+        let mut process = Process::spawn(command, &dir.path().join("log"));
         let banner = read_banner(&mut process);
         Self {
-            volume: path_in_mount_namespace(&mut process, &volume),
+            volume: path_in_mount_namespace(&process, &volume),
             process,
             api: ApiClient::anonymous(banner.url.trim_start_matches("http://")).with_key(&banner.key),
             _dir: dir,
@@ -87,7 +87,7 @@ async fn writes_stop_on_low_space_and_resume_afterwards() {
     node.free_space();
     node.put("after").retry_until(200, "").await;
     assert_eq!(node.read_word().await, "after");
-    node.process.stop("-INT").await;
+    node.process.stop("INT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -101,7 +101,7 @@ async fn pre_recovery_data_is_deleted_on_low_space() {
     })
     .await;
     node.put("after").retry_until(200, "").await;
-    node.process.stop("-INT").await;
+    node.process.stop("INT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -118,7 +118,7 @@ async fn snapshot_on_full_volume_frees_log_space() {
         .await
         .assert_status(200);
     node.put("after").retry_until(200, "").await;
-    node.process.stop("-INT").await;
+    node.process.stop("INT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,10 +3,9 @@
 use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
 
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use tempfile::TempDir;
-
-use crate::process::Process;
-use crate::wait::eventually;
 
 /// Installs the server and, if given arguments, runs it.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
@@ -40,7 +39,7 @@ impl S3Server {
             .args([&address, ACCESS_KEY_ID, SECRET_ACCESS_KEY])
             .arg(dir.path().join("buckets"))
             .stdout(Stdio::null());
-        let process = Process::start(command, &dir.path().join("log"));
+        let process = Process::spawn(command, &dir.path().join("log"));
         let server = Self {
             address,
             _process: process,

@@ -4,6 +4,8 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use confman_core::access::Role;
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{TraceService, TraceServiceServer};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse};
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
@@ -12,11 +14,9 @@ use reqwest::Method;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::dev_mode::read_banner;
 use crate::http::HttpRequest;
-use crate::process::{NODE_BINARY, Process};
-use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// An OTLP collector that stores every span it receives.
@@ -176,7 +176,7 @@ async fn unresponsive_collector_does_not_block_requests() {
         .env("OTEL_BSP_SCHEDULE_DELAY", "10")
         .env("OTEL_BSP_MAX_QUEUE_SIZE", "16")
         .stdout(Stdio::piped());
-    let mut process = Process::start(command, &dir.path().join("log"));
+    let mut process = Process::spawn(command, &dir.path().join("log"));
     let banner = read_banner(&mut process);
     let url = format!("{}/api/v1/config/greeting", banner.url);
     for round in 0..60 {
@@ -184,7 +184,7 @@ async fn unresponsive_collector_does_not_block_requests() {
             HttpRequest::new(Method::PUT, url.clone(), Some(&banner.key)).body("application/json", round.to_string());
         request.await.assert_status(200);
     }
-    let status = process.stop("-INT").await;
+    let status = process.stop("INT").await;
     assert_eq!(status.code(), Some(0), "and it stops all the same");
 }
 

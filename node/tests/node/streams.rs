@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use confman_launcher::wait::DEADLINE;
 use reqwest::Response;
 use serde_json::json;
 use tokio::time::timeout;
 
 use crate::cluster::Cluster;
-use crate::wait::DEADLINE;
 
 /// A server-sent event.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use confman_api::problem::ProblemType;
 use confman_core::access::Role;
+use confman_launcher::certificates::Leaf;
 use confman_node::auth::api_keys::{digest_of, generate};
 use confman_node::net::tls::CertificateRole;
 use rustls::pki_types::ServerName;
@@ -11,13 +12,13 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::certificates::{TestCa, TlsIdentity, tls_client};
+use crate::certificates::{TestCa, tls_client};
 use crate::cluster::{Cluster, INTERNAL_PORT, PEER_PORT, Settings};
 use crate::workflow::APPS;
 
 /// Whether the node on `port` accepts `identity`. Sends a request, since a TLS 1.3 client learns only after the
 /// handshake whether its certificate was accepted (RFC 8446, section 4.4.2.4).
-pub(crate) async fn is_accepted(cluster: &Cluster, port: u16, identity: Option<&TlsIdentity>) -> bool {
+pub(crate) async fn is_accepted(cluster: &Cluster, port: u16, identity: Option<&Leaf>) -> bool {
     let stream = TcpStream::connect((cluster.ip(0), port))
         .await
         .expect("the port is open");
@@ -81,7 +82,7 @@ async fn certificate_for_another_cluster_fails_at_startup() {
     let mut cluster = Cluster::prepare(Settings::nodes(1));
     let other = Cluster::prepare(Settings::nodes(1));
     let foreign = cluster.authority.issue(CertificateRole::Node, &other.id, cluster.ip(0));
-    foreign.write(&cluster.path("tls-0"), &cluster.authority);
+    cluster.authority.write(&foreign, &cluster.path("tls-0"));
     cluster.start_node(0);
     let status = cluster.process(0).wait_exit().await;
     assert_eq!(status.code(), Some(1));

@@ -23,12 +23,13 @@ use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{Governance, NamespaceSettings, SchemaBinding, SchemaReference, Workflow};
 use confman_core::proposal::Precondition;
 use confman_core::publish_request::{Operation, RequestState};
+use confman_launcher::processes::Process;
 use confman_testing::builders::{key, path};
 use serde_json::value::RawValue;
 
+use crate::cluster::NODE_BINARY;
 use crate::dev_mode::read_banner;
 use crate::http::typed_client;
-use crate::process::{NODE_BINARY, Process};
 
 /// A dev-mode node with a client for each caller.
 struct DevClients {
@@ -44,7 +45,7 @@ impl DevClients {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let mut command = Command::new(NODE_BINARY);
         command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-        let mut process = Process::start(command, &dir.path().join("log"));
+        let mut process = Process::spawn(command, &dir.path().join("log"));
         let banner = read_banner(&mut process);
         let app = typed_client(&[banner.url], &banner.key, Duration::from_mins(1));
         let person = |authorization: &str| {
@@ -61,7 +62,7 @@ impl DevClients {
     }
 
     async fn stop(mut self) {
-        self.process.stop("-INT").await;
+        self.process.stop("INT").await;
         drop(self.dir);
     }
 }

@@ -3,13 +3,13 @@
 use confman_api::problem::ProblemType;
 use confman_api::projection::FailedRollout;
 use confman_core::ids::{NamespacePath, Timestamp};
+use confman_launcher::wait::eventually;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
 use crate::cluster::Settings;
 use crate::http::{ApiClient, HttpResponse};
 use crate::identity::{TokenIssuer, cluster, cluster_with_settings};
-use crate::wait::eventually;
 
 fn request_path(request: &Value) -> String {
     format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))

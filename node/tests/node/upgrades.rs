@@ -5,18 +5,17 @@ use std::path::{Path, PathBuf};
 
 use confman_api::cluster::TransferBody;
 use confman_core::principal::Principal;
+use confman_launcher::wait::eventually;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::ApiClient;
 use crate::identity::TokenIssuer;
 use crate::membership::{BackgroundWriter, assert_reads, post, status};
 use crate::metrics::metric;
-use crate::process::NODE_BINARY;
 use crate::released::released_node;
 use crate::status::{bootstrap_with_admin_key, start_admin_cluster};
-use crate::wait::eventually;
 
 /// Names the environment variable that holds the path of the next version's binary.
 const NEXT_BINARY_ENV_VAR: &str = "CONFMAN_NEXT_PROGRAM";
@@ -29,7 +28,7 @@ const COMPARISONS_METRIC: &str = "confman_apply_duration_seconds_count{command=\
 async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: &str) {
     cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, rollback_window);
     for node in 0..3 {
-        assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
+        assert!(cluster.process(node).stop("TERM").await.success(), "node {node} stops");
         cluster.start_node(node);
         cluster.wait_ready(node).await;
     }
@@ -91,7 +90,7 @@ async fn the_release_upgrades_and_rolls_back_without_divergence() {
     for (binary, version) in [current, (released.as_path(), release.version)] {
         cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, "3600");
         for node in 0..3 {
-            assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
+            assert!(cluster.process(node).stop("TERM").await.success(), "node {node} stops");
             // The first node rejoins empty, from a snapshot that the other version wrote.
             if node == 0 {
                 std::fs::remove_dir_all(cluster.data_dir(node)).expect("the folder was there");
@@ -252,7 +251,7 @@ async fn upgrade_can_roll_back_until_version_is_raised() {
     .await;
     wait_for_versions(&cluster, SUPPORTED + 1, SUPPORTED + 1).await;
 
-    assert!(cluster.process(2).stop("-TERM").await.success());
+    assert!(cluster.process(2).stop("TERM").await.success());
     cluster.set_binary_and_env(current, ROLLBACK_WINDOW_ENV_VAR, "0");
     let log_offset = cluster.log(2).len();
     cluster.start_node(2);

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::io::Read as _;
 
+use confman_launcher::wait::eventually;
 use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpResponse};
 use crate::identity::{TokenIssuer, cluster_with_settings};
 use crate::metrics::metric;
-use crate::wait::eventually;
 
 const NAMESPACES: [&str; 4] = ["/a", "/a/b", "/a/b/c", "/other"];
 const VIEW: &str = "/effective/a/b/c";
@@ -101,7 +101,7 @@ async fn cached_view_is_current_after_changes_and_snapshot() {
     }
 
     // Suspend the follower instead of killing it, so that it keeps its cache.
-    cluster.process(follower).signal("-STOP");
+    cluster.process(follower).signal("STOP").expect("the signal is sent");
     for namespace in NAMESPACES {
         ada.put(&format!("/config{namespace}/X"), 1234).await;
     }
@@ -113,7 +113,7 @@ async fn cached_view_is_current_after_changes_and_snapshot() {
         (purged > missed).then_some(()).ok_or(format!("{purged} of {missed}"))
     })
     .await;
-    cluster.process(follower).signal("-CONT");
+    cluster.process(follower).signal("CONT").expect("the signal is sent");
     reader
         .get(&format!("{VIEW}?consistency=linearizable"))
         .retry_until(200, "1234")

@@ -317,7 +317,7 @@ async fn shutdown_promptly_ends_streams_and_long_polls() {
     let path = format!("/config/apps/colour?wait=60s&index={index}");
     let waiting = tokio::spawn(cluster.api(0).get(&path).send());
     wait_metric(&cluster, 0, "confman_watchers", |watchers| watchers == 2).await;
-    let status = cluster.process(0).stop("-TERM").await;
+    let status = cluster.process(0).stop("TERM").await;
     assert_eq!(status.code(), Some(0));
     stream.assert_closed("stopping").await;
     assert_eq!(waiting.await.expect("it ends").expect("an answer").status, 304);

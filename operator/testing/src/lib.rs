@@ -5,5 +5,6 @@ pub mod api;
 pub mod kubernetes;
 pub mod nodes;
 pub mod service;
-pub mod wait;
 pub mod world;
+
+pub use confman_launcher::wait;

@@ -1,13 +1,14 @@
 //! Runs `confman-node` processes in place of a cluster's pods, using the Secrets that the operator created.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use confman_launcher::node::{Addresses, LoopbackNetwork, NodeConfig};
+use confman_launcher::processes::{Process, print_log_if_panicking, workspace_binary};
 use confman_operator::courier::{AddressOverride, NodeAddress};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
@@ -22,12 +23,12 @@ pub struct LocalNodes {
 }
 
 struct Inner {
-    network: [u8; 2],
+    network: LoopbackNetwork,
     port: u16,
     count: u8,
     spare_ports: AtomicU16,
     directory: tempfile::TempDir,
-    running: Mutex<BTreeMap<u8, Child>>,
+    running: Mutex<BTreeMap<u8, Process>>,
 }
 
 impl LocalNodes {
@@ -35,7 +36,7 @@ impl LocalNodes {
     pub fn new(count: u8) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
         let inner = Inner {
-            network: [20 + unique[0] % 200, unique[1]],
+            network: LoopbackNetwork::random(),
             // Below the ephemeral range, and above the ports where a server is likely to listen on all addresses.
             port: 10_000 + u16::from_be_bytes([unique[2], unique[3]]) % 20_000,
             count,
@@ -51,21 +52,21 @@ impl LocalNodes {
         self.inner.count
     }
 
-    fn ip(&self, ordinal: u8) -> Ipv4Addr {
-        let [first, second] = self.inner.network;
-        Ipv4Addr::new(127, first, second, ordinal + 1)
+    fn addresses(&self, ordinal: u8) -> Addresses {
+        let ports = [0, 1, 2, 3].map(|offset| self.inner.port + offset);
+        Addresses::new(self.inner.network.ip(ordinal), ports)
     }
 
     /// A new address in this test's own loopback network. Probing for a free port is not safe: a process that another test forks
     /// meanwhile keeps the probe's socket open until it calls exec.
     pub fn spare_address(&self) -> SocketAddr {
         let offset = self.inner.spare_ports.fetch_add(1, Ordering::Relaxed);
-        (self.ip(253), self.inner.port + offset).into()
+        (self.inner.network.ip(253), self.inner.port + offset).into()
     }
 
     /// Returns the client address of node `ordinal`.
     pub fn http_address(&self, ordinal: u8) -> SocketAddr {
-        (self.ip(ordinal), self.inner.port).into()
+        (self.inner.network.ip(ordinal), self.inner.port).into()
     }
 
     pub fn http_url(&self, ordinal: u8) -> String {
@@ -74,11 +75,10 @@ impl LocalNodes {
 
     /// Returns the node addresses that the operator should use instead of pod DNS names.
     pub fn address_overrides(&self, namespace: &str, cluster: &str) -> AddressOverride {
-        let port = self.inner.port;
         let node = |ordinal| NodeAddress {
             pod: format!("{cluster}-{ordinal}"),
-            courier_url: format!("https://{}:{}", self.ip(ordinal), port + 1),
-            peer_address: format!("{}:{}", self.ip(ordinal), port + 2),
+            courier_url: self.addresses(ordinal).internal_url(),
+            peer_address: self.addresses(ordinal).peer,
         };
         AddressOverride {
             cluster: format!("{namespace}/{cluster}"),
@@ -118,24 +118,23 @@ impl LocalNodes {
 
     /// Starts node `ordinal` as a member of the cluster with this ID.
     pub fn start(&self, ordinal: u8, cluster_id: &str) {
-        let child = self.command(ordinal, cluster_id).arg("run").spawn();
-        self.running().insert(ordinal, child.expect("the node can be started"));
+        let node = self.spawn(ordinal, cluster_id, &["run".to_owned()]);
+        self.running().insert(ordinal, node);
     }
 
     /// Runs an init container command of node `ordinal` to completion, and returns whether it succeeded.
     pub fn run_init_container(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
-        let status = self.command(ordinal, cluster_id).args(arguments).status();
+        let status = self.spawn(ordinal, cluster_id, arguments).wait();
         status.expect("the program can be run").success()
     }
 
     /// Sends SIGTERM to a node and waits for it to exit.
     pub fn stop(&self, ordinal: u8) {
-        let Some(mut child) = self.running().remove(&ordinal) else {
+        let Some(mut node) = self.running().remove(&ordinal) else {
             return;
         };
-        let status = Command::new("kill").arg(child.id().to_string()).status();
-        status.expect("kill can be run");
-        child.wait().expect("it ends");
+        node.signal("TERM").expect("the signal is sent");
+        node.wait().expect("it ends");
     }
 
     /// Deletes the data directory of a stopped node.
@@ -145,11 +144,11 @@ impl LocalNodes {
 
     /// Kills every node and wipes its volume.
     pub fn reset(&self) {
-        self.inner.kill_all();
+        self.running().clear();
         (0..self.inner.count).for_each(|ordinal| self.wipe_volume(ordinal));
     }
 
-    fn running(&self) -> MutexGuard<'_, BTreeMap<u8, Child>> {
+    fn running(&self) -> MutexGuard<'_, BTreeMap<u8, Process>> {
         self.inner.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -174,31 +173,18 @@ impl LocalNodes {
         }
     }
 
-    fn command(&self, ordinal: u8, cluster_id: &str) -> Command {
-        let (ip, port) = (self.ip(ordinal), self.inner.port);
-        let (internal, peer, metrics) = (port + 1, port + 2, port + 3);
-        let log = self.path(&format!("log-{ordinal}"));
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(log)
-            .expect("a log can be made");
-        let mut command = Command::new(node_binary());
-        command
-            .env_remove("CONFMAN_LOG")
-            .env("CONFMAN_DATA_DIR", self.path(&format!("data-{ordinal}")))
-            .env("CONFMAN_HTTP_ADDRESS", format!("{ip}:{port}"))
-            .env("CONFMAN_INTERNAL_ADDRESS", format!("{ip}:{internal}"))
-            .env("CONFMAN_PEER_ADDRESS", format!("{ip}:{peer}"))
-            .env("CONFMAN_METRICS_ADDRESS", format!("{ip}:{metrics}"))
-            .env("CONFMAN_ADVERTISE", format!("{ip}:{peer}"))
-            .env("CONFMAN_TLS_DIR", self.path("tls"))
-            .env("CONFMAN_TLS_NAME", format!("demo-{ordinal}"))
-            .env("CONFMAN_API_KEYS_DIR", self.path("api-keys"))
-            .env("CONFMAN_BOOTSTRAP_TOKEN_FILE", self.path("bootstrap/token"))
-            .env("CONFMAN_CLUSTER_ID", cluster_id)
-            .stdin(Stdio::null())
-            .stderr(log);
+    fn spawn(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> Process {
+        let config = NodeConfig {
+            cluster_id,
+            addresses: &self.addresses(ordinal),
+            data_dir: self.path(&format!("data-{ordinal}")),
+            tls_dir: self.path("tls"),
+            api_keys_dir: self.path("api-keys"),
+            bootstrap_token_file: self.path("bootstrap/token"),
+        };
+        let mut command = Command::new(workspace_binary("confman-node").expect("the node is built"));
+        command.args(arguments).envs(config.into_env());
+        command.env("CONFMAN_TLS_NAME", format!("demo-{ordinal}"));
         for (directory, variable, value_path) in [
             ("sealing", "CONFMAN_SEALING_KEYS", "sealing/keys"),
             ("http-tls", "CONFMAN_HTTP_TLS_DIR", "http-tls"),
@@ -207,44 +193,16 @@ impl LocalNodes {
                 command.env(variable, self.path(value_path));
             }
         }
-        command
-    }
-}
-
-impl Inner {
-    fn kill_all(&self) {
-        let running = std::mem::take(&mut *self.running.lock().unwrap_or_else(PoisonError::into_inner));
-        for mut child in running.into_values() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        Process::spawn(command, &self.path(&format!("log-{ordinal}")))
     }
 }
 
 impl Drop for Inner {
+    /// Kills the nodes before their directory is removed. A running node prints its own log.
     fn drop(&mut self) {
-        self.kill_all();
-        if !std::thread::panicking() {
-            return;
-        }
-        for ordinal in 0..self.count {
-            let log = std::fs::read_to_string(self.directory.path().join(format!("log-{ordinal}"))).unwrap_or_default();
-            let lines: Vec<_> = log.lines().collect();
-            let end = lines[lines.len().saturating_sub(15)..].join("\n");
-            eprintln!("--- end of node {ordinal} ---\n{end}");
+        let running = std::mem::take(self.running.get_mut().unwrap_or_else(PoisonError::into_inner));
+        for ordinal in (0..self.count).filter(|ordinal| !running.contains_key(ordinal)) {
+            print_log_if_panicking(&self.directory.path().join(format!("log-{ordinal}")));
         }
     }
-}
-
-/// Returns the path of `confman-node`, which Cargo builds into the directory above the test binary.
-fn node_binary() -> PathBuf {
-    let test_binary = std::env::current_exe().expect("this program has a path");
-    let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
-    let binary = directory.join("confman-node");
-    assert!(
-        binary.exists(),
-        "{} is missing: build it with `cargo build -p confman-node`",
-        binary.display()
-    );
-    binary
 }

@@ -9,6 +9,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::client::{OperatorClient, OperatorClientOptions};
 use confman_api::internal::{Identity, InitialiseRequest};
+use confman_launcher::node::{Addresses, NodeConfig};
 use ed25519_dalek::SigningKey;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -19,15 +20,6 @@ use crate::harness::certificates::Authority;
 pub(super) const SERVICE_ACCOUNTS_DIR: &str = "service-accounts";
 /// Number of API keys for watch clients; a node limits the watches of each principal.
 const WATCH_KEYS: usize = 16;
-
-/// A node's listen addresses, each as `host:port`.
-#[derive(Clone, Debug)]
-pub(crate) struct Addresses {
-    pub(crate) http: String,
-    pub(crate) internal: String,
-    pub(crate) peer: String,
-    pub(crate) metrics: String,
-}
 
 /// The shared identity and credentials of one cluster, with their files in one directory.
 pub(crate) struct ClusterFixture {
@@ -60,37 +52,33 @@ impl ClusterFixture {
         })
     }
 
-    /// Builds the command that runs `binary` as a node at `address` with its data in `data`. Issues a certificate for
+    /// Builds the command that runs `binary` as a node at `addresses` with its data in `data`. Issues a certificate for
     /// `host` into `tls` unless that directory exists.
     pub(crate) fn node_command(
         &self,
         binary: &Path,
-        (data, tls): (&Path, &Path),
-        (address, host): (&Addresses, &str),
+        data: PathBuf,
+        tls: PathBuf,
+        addresses: &Addresses,
+        host: &str,
     ) -> anyhow::Result<Command> {
         if !tls.exists() {
-            self.authority.write_node_folder(tls, host)?;
+            self.authority.write_node_folder(&tls, host)?;
         }
+        let config = NodeConfig {
+            cluster_id: &self.cluster_id,
+            addresses,
+            data_dir: data,
+            tls_dir: tls,
+            api_keys_dir: self.dir.join("keys"),
+            bootstrap_token_file: self.dir.join("token"),
+        };
         let mut command = Command::new(binary);
-        command
-            .arg("run")
-            .arg("--data-dir")
-            .arg(data)
-            .args(["--http-address", &address.http, "--internal-address", &address.internal])
-            .args(["--peer-address", &address.peer, "--metrics-address", &address.metrics])
-            .args(["--advertise", &address.peer, "--cluster-id", &self.cluster_id])
-            .arg("--tls-dir")
-            .arg(tls)
-            .arg("--api-keys-dir")
-            .arg(self.dir.join("keys"))
-            .arg("--bootstrap-token-file")
-            .arg(self.dir.join("token"))
-            .env(
-                "CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR",
-                self.dir.join(SERVICE_ACCOUNTS_DIR),
-            )
-            // Same setting as in the images; e2e/kube/local/image.go explains it.
-            .env("MIMALLOC_PURGE_DELAY", "1000");
+        command.arg("run").args(config.into_flags());
+        let issuer_dir = self.dir.join(SERVICE_ACCOUNTS_DIR);
+        command.env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", issuer_dir);
+        // Same setting as in the images; e2e/kube/local/image.go explains it.
+        command.env("MIMALLOC_PURGE_DELAY", "1000");
         Ok(command)
     }
 
@@ -98,10 +86,7 @@ impl ClusterFixture {
     pub(crate) fn operator_client(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
         let leaf = self.authority.leaf("courier", "localhost")?;
         let options = OperatorClientOptions {
-            endpoints: addresses
-                .iter()
-                .map(|address| format!("https://{}", address.internal))
-                .collect(),
+            endpoints: addresses.iter().map(Addresses::internal_url).collect(),
             ca_pem: self.authority.certificate().as_bytes().to_vec(),
             certificate_pem: leaf.certificate.into_bytes(),
             key_pem: leaf.key.into_bytes(),

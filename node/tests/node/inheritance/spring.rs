@@ -2,10 +2,10 @@
 //! overridden values and ignores differences in key spelling.
 
 use confman_api::problem::ProblemType;
+use confman_launcher::wait::eventually;
 use serde_json::json;
 
 use super::tree::{Tree, changes, field_values, frozen, reviewed, unfrozen, warnings};
-use crate::wait::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn property_merged_by_spring_needs_child_approvals() {

@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 
 use confman_api::problem::ProblemType;
 use confman_core::ids::Timestamp;
+use confman_launcher::wait::eventually;
 use confman_node::time::now;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -16,7 +17,6 @@ use tokio::sync::Mutex;
 use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpRequest, HttpResponse};
 use crate::identity::{TokenIssuer, cluster_with_settings};
-use crate::wait::eventually;
 
 static SHARED_NODE: Mutex<Weak<(TokenIssuer, Cluster)>> = Mutex::const_new(Weak::new());
 static NEXT_TREE_ID: AtomicU32 = AtomicU32::new(0);

@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_launcher::processes::Process;
+use confman_launcher::wait::eventually;
 use http::StatusCode;
 use rcgen::CertificateParams;
 use serde_json::{Value, json};
@@ -15,9 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::Environment;
 use super::gateway::serve;
 use crate::certificates::{TestCa, tls_client};
-use crate::process::Process;
 use crate::s3::free_address;
-use crate::wait::eventually;
 
 const TOOL_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
 pub(super) const ACCOUNT: &str = "confman";
@@ -43,7 +43,7 @@ impl Azurite {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let (address, authority) = (free_address(), TestCa::new());
         let names = CertificateParams::new([address.ip().to_string()]).expect("a name");
-        authority.sign(&names).write(dir.path(), &authority);
+        authority.write(&authority.sign(&names), dir.path());
         std::fs::write(dir.path().join("token"), FEDERATED_TOKEN).expect("it can be written");
 
         let mut command = Command::new(TOOL_SCRIPT);
@@ -56,7 +56,7 @@ impl Azurite {
             .env("AZURITE_ACCOUNTS", format!("{ACCOUNT}:{KEY}"))
             .current_dir(dir.path())
             .stdout(Stdio::null());
-        let process = Process::start(command, &dir.path().join("log"));
+        let process = Process::spawn(command, &dir.path().join("log"));
         let client = reqwest::Client::builder().tls_backend_preconfigured(tls_client(Some(&authority), None));
         let client = client.no_proxy().build().expect("a client");
         let created = eventually("Azurite answers", async || {

@@ -8,6 +8,7 @@ use std::process::Command;
 use confman_core::access::Role;
 use confman_core::principal::Principal;
 use confman_core::publish_request::Decision;
+use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -17,7 +18,6 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::HttpRequest;
 use crate::metrics::scrape;
 use crate::recovery::{back_up, file_url, send_request, start};
-use crate::wait::eventually;
 use crate::workflow::{APPS, expect_request, publish};
 
 pub(super) async fn send(cluster: &Cluster, method: Method, path: &str, body: Option<Value>) -> Value {
@@ -259,7 +259,7 @@ async fn record_the_released_data() {
     write("metrics.txt", &declarations.join("\n"));
     send(&cluster, Method::POST, "/admin/snapshot", None).await;
     back_up(&cluster).await;
-    assert!(cluster.process(0).stop("-TERM").await.success());
+    assert!(cluster.process(0).stop("TERM").await.success());
     copy(&cluster.data_dir(0), &out.join("stopped"));
 
     // Exclude RocksDB's info logs, which contain this machine's name.

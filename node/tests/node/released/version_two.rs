@@ -1,6 +1,7 @@
 //! Additional data recorded for releases at cluster version 2 or later: change sets, undo, schedules, freezes and
 //! inherited values.
 
+use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -10,7 +11,6 @@ use super::record::{create, send};
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
 use crate::recovery::value;
-use crate::wait::eventually;
 
 /// Name of the recorded file that lists the requests for [`finish`].
 pub(super) const REQUESTS_FILE: &str = "requests.json";

@@ -7,6 +7,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, PutNamespace};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, TargetHealth};
+use confman_launcher::wait::eventually;
 use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use confman_node::tasks::webhooks::address::AddressRules;
@@ -15,7 +16,6 @@ use serde_json::{Value, json};
 use super::receiver::{Behaviour, ReceivedRequest, Receiver};
 use super::verify::is_signed;
 use crate::http::ApiClient;
-use crate::wait::eventually;
 
 const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 pub(super) const SIGNING_KEY: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";

@@ -2,6 +2,7 @@
 
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, Timestamp};
+use confman_launcher::wait::eventually;
 use confman_node::node::Node;
 use confman_node::time::now;
 use serde_json::{Value, json};
@@ -9,7 +10,6 @@ use serde_json::{Value, json};
 use super::outbox::{api, publish, put_settings, start, target, teams};
 use super::receiver::{Behaviour, Receiver};
 use crate::http::get;
-use crate::wait::eventually;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 

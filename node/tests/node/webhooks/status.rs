@@ -2,6 +2,7 @@
 
 use confman_core::access::Role;
 use confman_core::ids::Timestamp;
+use confman_launcher::wait::eventually;
 use confman_node::node::Node;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -10,7 +11,6 @@ use super::outbox::{SIGNING_KEY, api, publish, set_webhooks, start, target};
 use super::receiver::{Behaviour as Reply, Receiver};
 use crate::cluster::{Cluster, Settings};
 use crate::http::{HttpResponse, get};
-use crate::wait::eventually;
 use crate::workflow::APPS;
 
 const WEBHOOKS: &str = "/namespaces/teams:webhooks";

@@ -17,6 +17,21 @@ pub struct Leaf {
     pub key: String,
 }
 
+impl Leaf {
+    /// Writes the files that `--tls-dir` expects. `trusted` holds one or more CA certificates, in PEM.
+    pub fn write(&self, dir: &Path, trusted: &str) -> anyhow::Result<()> {
+        std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
+        for (name, text) in [
+            ("ca.crt", trusted),
+            ("tls.crt", &self.certificate),
+            ("tls.key", &self.key),
+        ] {
+            std::fs::write(dir.join(name), text).with_context(|| format!("write {name}"))?;
+        }
+        Ok(())
+    }
+}
+
 /// The in-memory CA of one cluster.
 pub struct Authority {
     cluster_id: String,
@@ -49,11 +64,14 @@ impl Authority {
     /// Issues a certificate for `host` whose SPIFFE URI identifies it as `holder` (`node` or `courier`) of this
     /// cluster.
     pub fn leaf(&self, holder: &str, host: &str) -> anyhow::Result<Leaf> {
-        let mut parameters = CertificateParams::new(vec!["localhost".to_owned(), host.to_owned()])?;
         let uri = format!("spiffe://confman.io/{}/{holder}", self.cluster_id);
-        parameters.subject_alt_names.push(SanType::URI(uri.try_into()?));
+        let mut parameters = leaf_parameters(uri, host)?;
         parameters.distinguished_name.push(DnType::CommonName, holder);
-        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        self.sign(&parameters)
+    }
+
+    /// Issues any certificate, with a new key.
+    pub fn sign(&self, parameters: &CertificateParams) -> anyhow::Result<Leaf> {
         let key = KeyPair::generate()?;
         Ok(Leaf {
             certificate: parameters.signed_by(&key, &self.issuer)?.pem(),
@@ -63,15 +81,14 @@ impl Authority {
 
     /// Issues a node certificate for `host` and writes `ca.crt`, `tls.crt` and `tls.key` into `dir`.
     pub fn write_node_folder(&self, dir: &Path, host: &str) -> anyhow::Result<()> {
-        let leaf = self.leaf("node", host)?;
-        std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
-        for (name, text) in [
-            ("ca.crt", &self.certificate),
-            ("tls.crt", &leaf.certificate),
-            ("tls.key", &leaf.key),
-        ] {
-            std::fs::write(dir.join(name), text).with_context(|| format!("write {name}"))?;
-        }
-        Ok(())
+        self.leaf("node", host)?.write(dir, &self.certificate)
     }
+}
+
+/// Parameters of a server and client certificate for `host` and `localhost`, in the form that the operator issues.
+pub fn leaf_parameters(spiffe_uri: String, host: &str) -> anyhow::Result<CertificateParams> {
+    let mut parameters = CertificateParams::new(vec!["localhost".to_owned(), host.to_owned()])?;
+    parameters.subject_alt_names.push(SanType::URI(spiffe_uri.try_into()?));
+    parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    Ok(parameters)
 }
