@@ -252,7 +252,7 @@ pub(super) const LIST_REQUESTS: &[Parameter] = &[
 pub(super) const BY_STATE: &[Parameter] = &[
     Parameter {
         name: "state",
-        about: "PendingReview, Published, Rejected, Withdrawn or Superseded",
+        about: "PendingReview, Approved, Published, Rejected, Withdrawn or Superseded",
     },
     Parameter {
         name: "after",
@@ -306,3 +306,17 @@ pub(super) const READY: &[Parameter] = &[Parameter {
     name: "level",
     about: "local (default), or linearizable to also require a quorum",
 }];
+
+#[cfg(test)]
+mod tests {
+    use confman_core::publish_request::RequestState;
+
+    use super::*;
+
+    #[test]
+    fn internal_state_parameter_lists_every_state() {
+        for state in RequestState::ALL {
+            assert!(BY_STATE[0].about.contains(&state.to_string()), "{state}");
+        }
+    }
+}
