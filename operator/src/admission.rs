@@ -116,8 +116,8 @@ pub async fn run_with_listeners(
         finished,
     ));
     tokio::spawn(login::run_cleanup(client.clone(), stop.clone()));
-    let credentials = (certificate.clone(), signer);
-    tokio::spawn(renew_credentials(client, args, credentials, metrics, stop.clone()));
+    let renewal = renew_credentials(client, args, certificate.clone(), signer, metrics, stop.clone());
+    tokio::spawn(renewal);
     serve(listeners.webhook, certificate, admission, stop).await;
     Ok(())
 }
@@ -126,7 +126,8 @@ pub async fn run_with_listeners(
 async fn renew_credentials(
     client: Client,
     args: AdmissionArgs,
-    (certificate, signer): (ServingCertificate, Arc<Signer>),
+    certificate: ServingCertificate,
+    signer: Arc<Signer>,
     metrics: Metrics,
     stop: CancellationToken,
 ) {

@@ -63,7 +63,7 @@ pub use self::{approve_command as how_to_agree, is_truncated as is_cut, restamp_
         pending: &confman_api::projection::PendingGovernance,
         to: (&confman_api::client::OperatorClient, &crate::result_cache::ResultCache),
     ) -> Result<Vec<confman_crds::RefusedReview>, crate::error::Error> {
-        relay_reviews(object, reviews, pending, to, None).await
+        relay_reviews(object.0, object.1, reviews, pending, to.0, to.1, None).await
     }
 }
 
@@ -113,7 +113,9 @@ impl metrics::ObjectHealth {
 }
 
 pub(crate) mod in_admission { pub use crate::admission::{AdmissionResult as Answer, AdmissionReview as Review, Denial as Denied, run_with_listeners as operate}; }
-pub(crate) mod in_cli_check { pub use crate::cli::check::CheckResult as Finding; }
+pub(crate) mod in_cli_check { pub use crate::cli::check::CheckResult as Finding;
+    pub async fn run(namespace: &str) -> anyhow::Result<()> { crate::cli::check::run_with(&crate::cli::args::CheckArgs { namespace: namespace.to_owned(), expect_blocked: None }).await }
+}
 pub(crate) mod in_cli_run { pub use crate::cli::run::run_with_config as operate; }
 pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::run as control; }
 pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::run as control; }
@@ -143,7 +145,10 @@ pub(crate) mod in_runtime_connect { pub use crate::runtime::connect::{Reachabili
 pub(crate) mod in_runtime_request_queue { pub use crate::runtime::request_queue::FairQueue as Turns; }
 pub(crate) mod in_runtime_service_accounts { pub use crate::runtime::service_accounts::TokenIssuerCache as TokenIssuers; }
 pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::ConstantBackoff as Pause; }
-pub(crate) mod in_stamp_keys { pub use crate::stamp_keys::keys_to_register as to_learn; }
+pub(crate) mod in_stamp_keys {
+    use confman_api::{ids::ClusterId, internal::StampKey, stamp::{Signed, StampKeyStatement}};
+    pub async fn to_learn(client: &kube::Client, namespace: &str, id: &ClusterId, known: &[StampKey]) -> Result<Vec<Signed<StampKeyStatement>>, crate::stamp_keys::StampKeysError> { Ok(crate::stamp_keys::pending_updates(client, namespace, id, known).await?.to_register) }
+}
 pub(crate) mod in_tasks_expiry { pub use crate::tasks::expiry::delete_expired_requests as remove; }
 pub(crate) mod in_tasks_follow { pub use crate::tasks::follow::Triggers as Bells; }
 pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::{ControllerKind as Kind, ObjectHealth as Standing}; }
@@ -161,7 +166,7 @@ mod methods {
     use crate::runtime::backoff::Backoffs;
     use crate::runtime::caches::applied::AppliedCache;
     use crate::runtime::caches::request_summary::RequestSummary;
-    use crate::runtime::caches::revisions::Revisions;
+    use crate::runtime::caches::revisions::{DeclarationChange, Revisions};
     use crate::runtime::caches::settled::SyncedRequests;
     use crate::runtime::caches::stores::Stores;
     use crate::runtime::context::{Context, EventSpec};
@@ -187,7 +192,7 @@ mod methods {
         pub fn none() -> Self { Self::disabled() }
         pub fn standing_in(&self, namespace: &str) -> Option<Result<(), String>> { self.enforcement_in(namespace) }
         pub fn wrong_in(&self, namespace: &str) -> Option<String> { self.violation_in(namespace) }
-        pub fn standing(&self) -> Option<Result<(), String>> { self.enforcement() }
+        pub fn standing(&self) -> Option<Result<(), String>> { (!self.expected.is_empty()).then(|| self.violation().map_or(Ok(()), Err)) }
         pub fn wrong(&self) -> Option<String> { self.violation() }
         pub async fn look(&self, client: &Client) { self.check(client).await; }
     }
@@ -212,7 +217,7 @@ mod methods {
     }
     impl Context {
         pub async fn chooses_ids(&self) -> Result<bool, crate::error::Error> { self.platform_assigns_pod_ids().await }
-        pub async fn look<K: Resource<DynamicType = ()>, T>(&self, argument0: (ControllerKind, &K), work: impl Future<Output = Result<T, crate::error::Error>>) -> Result<T, crate::error::Error> { self.record_reconcile(argument0, work).await }
+        pub async fn look<K: Resource<DynamicType = ()>, T>(&self, argument0: (ControllerKind, &K), work: impl Future<Output = Result<T, crate::error::Error>>) -> Result<T, crate::error::Error> { self.record_reconcile(argument0.0, argument0.1, work).await }
         pub fn forget_all_gone(&self) { self.evict_deleted_objects(); }
         pub fn forget_gone<E: std::error::Error + 'static>(&self, error: &kube::runtime::controller::Error<E, watcher::Error>) { self.evict_if_not_found(error); }
         pub fn watched<K>(&self, client: &Client) -> Api<K> where K: Resource<DynamicType = (), Scope = NamespaceResourceScope> { self.watched_api(client) }
@@ -229,7 +234,7 @@ mod methods {
     }
     impl Lookup {
         pub async fn stored<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial> where K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned { self.get_object(kubernetes_namespace, name).await }
-        pub async fn may(&self, user: &UserInfo, verb: &str, argument2: (&str, &str, &str)) -> Result<bool, Denial> { self.is_authorized(user, verb, argument2).await }
+        pub async fn may(&self, user: &UserInfo, verb: &str, argument2: (&str, &str, &str)) -> Result<bool, Denial> { self.is_authorized(user, verb, argument2.0, argument2.1, argument2.2).await }
     }
     impl Metrics {
         pub fn reviewed(&self, result: &AdmissionResult, elapsed: Duration) { self.record_review(result, elapsed); }
@@ -245,7 +250,7 @@ mod methods {
         pub fn remember(&self, uid: &str, key: Digest, result: CommandResult<()>) { self.insert(uid, key, result); }
     }
     impl Revisions {
-        pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool { self.record_and_check_changed(config_namespace) }
+        pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool { self.record(config_namespace) != DeclarationChange::None }
     }
     impl ServingCertificate {
         pub fn end(&self) -> Timestamp { self.expires_at() }

@@ -5,6 +5,16 @@ use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageSta
 
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
+/// Converts a log index to the signed integer that the status stores.
+pub(crate) fn to_revision(index: u64) -> i64 {
+    i64::try_from(index).unwrap_or(i64::MAX)
+}
+
+/// Whether `status` has a rollout or a watch in effect, or the progress of a rollout.
+pub(crate) fn has_rollouts(status: &ConfigNamespaceStatus) -> bool {
+    status.watch.is_some() || !status.rollouts.is_empty() || status.projections.iter().any(|it| it.rollout.is_some())
+}
+
 /// Whether `stage` has passed with the content of `rollout`.
 pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
     stage.digest == rollout.digest && stage.restart.is_none()

@@ -44,16 +44,6 @@ pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, S
     keys.into_iter().next().ok_or_else(missing)
 }
 
-/// Returns vouchers for the keys that the cluster `id` lacks and that chain to its `known` keys.
-pub async fn keys_to_register(
-    client: &Client,
-    namespace: &str,
-    id: &ClusterId,
-    known: &[StampKey],
-) -> Result<Vec<Signed<StampKeyStatement>>, StampKeysError> {
-    Ok(pending_updates(client, namespace, id, known).await?.to_register)
-}
-
 /// The stamp keys that a cluster should register and retire.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StampKeyUpdates {

@@ -1,6 +1,7 @@
 //! Admission for `ConfigSet`: stamps each edit as the `PublishRequest` that it will become, and lets only the request
 //! for the latest edit proceed.
 
+use confman_api::config_set::request_name;
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
 use confman_translate::config_set::{self, WriteEffect};
@@ -58,20 +59,19 @@ async fn stamp_edit(
         user: signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         kubernetes_namespace: request.namespace.clone(),
-        name: config_set::request_name(name, &nonce),
+        name: request_name(name, &nonce),
         spec_digest: config_set::request_digest(&spec)?,
         nonce,
         time: signer::now(),
     };
+    let terms = spec.terms();
     let deletes = spec.changes.into_iter().filter(|change| change.operation == "Delete");
     Ok(ConfigSetEdit {
         requested_by: translate::requested_by(&admission.signer.mac(statement, request.dry_run)?),
         reason: spec.reason,
         contributors: spec.on_behalf_of,
         deletes: deletes.map(|change| change.key).collect(),
-        undo_window: spec.undo_window,
-        auto_undo: spec.auto_undo,
-        publish_at: spec.publish_at,
+        ..ConfigSetEdit::default().with_terms(terms)
     })
 }
 
@@ -106,7 +106,8 @@ pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
 /// creates these requests, so only the `ConfigSet` proves who the author is.
 pub(super) async fn check_matches_latest_edit(
     lookup: &Lookup,
-    (namespace, name): (&str, &str),
+    namespace: &str,
+    name: &str,
     spec: &PublishRequestSpec,
 ) -> Result<(), Denial> {
     let Some(reference) = &spec.config_set_ref else {

@@ -151,9 +151,9 @@ pub(super) async fn stamp_reviews(
             .ok_or_else(|| Denial::conflict("status.reviews: no governance change is pending review"))?;
         let decision = check_review(review, previous, pending, &request.user_info)?;
         let (user, name) = (&request.user_info, update.object.name.as_deref().unwrap_or_default());
-        let object = (update.resource, request.namespace.as_str(), name);
-        if !admission.lookup.is_authorized(user, "govern", object).await? {
-            let (username, resource) = (&user.username, update.resource);
+        let (lookup, resource, namespace) = (&admission.lookup, update.resource, &request.namespace);
+        if !lookup.is_authorized(user, "govern", resource, namespace, name).await? {
+            let username = &user.username;
             let message = format!("{username} may not govern {name}: the verb `govern` on {resource} is missing");
             return Err(Denial::forbidden(message));
         }

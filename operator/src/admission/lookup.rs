@@ -169,7 +169,9 @@ impl Lookup {
         &self,
         user: &UserInfo,
         verb: &str,
-        (resource, kubernetes_namespace, name): (&str, &str, &str),
+        resource: &str,
+        kubernetes_namespace: &str,
+        name: &str,
     ) -> Result<bool, Denial> {
         let review = SubjectAccessReview {
             spec: SubjectAccessReviewSpec {

@@ -57,7 +57,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     }
     if object.spec.config_set_ref.is_some() {
         validate("spec", &object.spec)?;
-        check_matches_latest_edit(&admission.lookup, (&request.namespace, name), &object.spec).await?;
+        check_matches_latest_edit(&admission.lookup, &request.namespace, name, &object.spec).await?;
         return Ok(Vec::new());
     }
     check_requested_by(object.spec.requested_by.as_ref(), &request.user_info)?;
@@ -162,17 +162,14 @@ async fn check_review(
     validate("status.reviews", review)?;
     check_digest_and_state(object, review)?;
     if matches!(decision, Decision::Approve | Decision::Publish) {
-        check_matches_latest_edit(&admission.lookup, (&request.namespace, &request.name), &object.spec).await?;
+        check_matches_latest_edit(&admission.lookup, &request.namespace, &request.name, &object.spec).await?;
     }
     let config_namespace = &object.spec.namespace_ref.name;
-    let target = (
-        "confignamespaces",
-        request.namespace.as_str(),
-        config_namespace.as_str(),
-    );
+    let (lookup, namespace) = (&admission.lookup, &request.namespace);
+    let may_approve = lookup.is_authorized(user, "approve", "confignamespaces", namespace, config_namespace);
     let is_own_withdraw_or_undo =
         matches!(decision, Decision::Withdraw | Decision::Undo) && requester(object) == Some(user.username.as_str());
-    if !is_own_withdraw_or_undo && !admission.lookup.is_authorized(user, "approve", target).await? {
+    if !is_own_withdraw_or_undo && !may_approve.await? {
         return Err(Denial::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
              confignamespaces/{config_namespace} is missing",

@@ -73,7 +73,7 @@ async fn find_stamp(admission: &Admission, request: &SignRequest) -> Result<Opti
             Some(object) => {
                 let stamp = find_in_request(&object, mac)?;
                 if stamp.as_ref().is_some_and(StoredStamp::advances_request) {
-                    check_matches_latest_edit(lookup, (namespace, name), &object.spec).await?;
+                    check_matches_latest_edit(lookup, namespace, name, &object.spec).await?;
                 }
                 Some(Ok(stamp))
             }

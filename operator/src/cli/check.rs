@@ -55,18 +55,6 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
     }
 }
 
-/// Runs the default checks and prints their results.
-///
-/// # Errors
-/// If a check fails.
-pub async fn run(namespace: &str) -> anyhow::Result<()> {
-    let args = CheckArgs {
-        namespace: namespace.to_owned(),
-        expect_blocked: None,
-    };
-    run_with(&args).await
-}
-
 /// Runs the checks that `args` selects and prints their results.
 ///
 /// # Errors

@@ -126,12 +126,12 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
     let (rollout_tx, rollout_rx) = mpsc::unbounded();
     let rollouts = rollout::controller(&watch_client, &context).reconcile_on(rollout_rx);
     let rollout_store = rollouts.store();
-    context.known = Stores {
+    context.set_stores(Stores {
         clusters: clusters.store(),
         namespaces: namespaces.store(),
         requests: requests.store(),
         sets: sets.store(),
-    };
+    });
     let context = Arc::new(context);
     context.guards.check(&context.client).await;
     let triggers = Triggers {
@@ -146,7 +146,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
                 .guards
                 .watch(&context.client, &context.metrics, stop.clone())
                 .boxed(),
-            context.turns.run_dispatcher(request_tx, stop.clone()).boxed(),
+            context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
             follow::run(watch_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
             sweep::run(context.clone(), stop.clone()).boxed(),
             cluster::run(clusters, context.clone(), stop.clone()).boxed(),
@@ -160,7 +160,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
     let stopped_early = async {
         stop.cancelled().await;
         let is_listed = rollout_store.wait_until_ready().now_or_never().is_some();
-        !is_listed || context.known.wait_until_ready().now_or_never().is_none()
+        !is_listed || context.stores().wait_until_ready().now_or_never().is_none()
     };
     tokio::select! {
         _ = all => {}

@@ -34,7 +34,7 @@ use self::plan::recovery;
 pub use crate::compat::in_controllers_cluster::*;
 use crate::error::{Error, with_causes};
 use crate::runtime::context::{Context, EventSpec};
-use crate::runtime::watches;
+use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 4;
@@ -70,9 +70,8 @@ pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, 
 
 async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Result<Action, Error> {
     let work = Box::pin(reconcile_cluster(&cluster, &context));
-    let result = context
-        .record_reconcile((ControllerKind::ConfmanCluster, cluster.as_ref()), work)
-        .await;
+    let work = context.record_reconcile(ControllerKind::ConfmanCluster, cluster.as_ref(), work);
+    let result = work.await;
     let Err(error) = result else {
         context.backoffs.reset(&cluster.uid().unwrap_or_default());
         return result;
@@ -81,7 +80,7 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
         context.publish_failure_event(cluster.as_ref(), &error).await;
         return Err(error);
     };
-    let status = status::stalled_status(&cluster, (reason, &message), &crate::runtime::conditions::now());
+    let status = status::stalled_status(&cluster, (reason, &message), &conditions::now());
     if cluster.status.as_ref() != Some(&status) {
         tracing::warn!(
             cluster = cluster.name_any(),
@@ -98,33 +97,22 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
     let plan = plan::plan(&observed);
     let result = execute::execute(&plan, &observed, context).await?;
     backup::start_if_requested(&observed, context).await;
-    let governance_result = governance::reconcile_governance(&observed, context).await;
-    let status = status::compute_status(
-        &observed,
-        &plan,
-        (&result, governance_result.as_ref()),
-        &crate::runtime::conditions::now(),
-    );
+    let governance = governance::reconcile_governance(&observed, context).await;
+    let status = status::compute_status(&observed, &plan, &result, governance.as_ref(), &conditions::now());
     status::write(cluster, &status, context).await?;
     if result.initialised {
         context.publish_event(cluster, bootstrapped_event(cluster)).await;
     }
-    for event in result
-        .events
-        .into_iter()
-        .chain(recovery::rejection_event(cluster, &status))
-        .chain(
-            governance_result
-                .iter()
-                .flat_map(|governance_result| governance_result.new_events(cluster)),
-        )
-    {
+    let mut events = result.events;
+    events.extend(recovery::rejection_event(cluster, &status));
+    events.extend(governance.iter().flat_map(|governance| governance.new_events(cluster)));
+    for event in events {
         context.publish_event(cluster, event).await;
     }
     if result.stalled.is_some() {
         return Ok(Action::requeue(STALLED_REQUEUE_INTERVAL));
     }
-    let is_ready = crate::runtime::conditions::is_true(&status.conditions, "Ready");
+    let is_ready = conditions::is_true(&status.conditions, "Ready");
     Ok(Action::requeue(match plan.phase {
         ClusterPhase::Deleting => {
             context.forget(&observed.uid());

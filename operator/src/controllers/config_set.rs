@@ -80,9 +80,8 @@ pub async fn run(
 
 async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Result<Action, Error> {
     let work = Box::pin(reconcile_config_set(&summary, &context));
-    let result = context
-        .record_reconcile((ControllerKind::ConfigSet, summary.as_ref()), work)
-        .await;
+    let work = context.record_reconcile(ControllerKind::ConfigSet, summary.as_ref(), work);
+    let result = work.await;
     if let Err(error) = &result {
         context.publish_failure_event(summary.as_ref(), error).await;
     }
@@ -101,17 +100,10 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     };
     let plan = plan::plan(&observed);
     let published = execute::execute(&plan, &observed, client.as_ref(), context).await?;
-    let (old, mut new) = (
-        observed.set.status.as_ref(),
-        status::compute_status(&observed, &plan, published, &conditions::now()),
-    );
-    delivery::add_to_set_status(
-        &mut new,
-        (&observed.set, observed.current.as_ref()),
-        client.as_ref(),
-        context,
-    )
-    .await?;
+    let old = observed.set.status.as_ref();
+    let mut new = status::compute_status(&observed, &plan, published, &conditions::now());
+    let current = observed.current.as_ref();
+    delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
     patch::status(&api, summary, old, &new).await?;
     if let Some(event) = status::status_event(old, &new) {

@@ -19,7 +19,7 @@ use kube::runtime::reflector::ObjectRef;
 
 pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report};
 use crate::error::Error;
-use crate::rollout_phase::last_good_revision;
+use crate::rollout_phase::{has_rollouts, last_good_revision, to_revision};
 use crate::runtime::conditions::{self, DeliveryReason as Reason};
 use crate::runtime::context::Context;
 
@@ -37,7 +37,8 @@ fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Optio
 /// Adds the delivery of a published request to `status`, the next status of `object`. `Ready` is left unchanged.
 pub(super) async fn add_to_request_status(
     status: &mut PublishRequestStatus,
-    (object, request): (&PublishRequest, Option<&PublishRequestView>),
+    object: &PublishRequest,
+    request: Option<&PublishRequestView>,
     client: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<(), Error> {
@@ -79,7 +80,8 @@ pub(super) async fn add_to_request_status(
 /// published the edit; values that are live without one take the namespace's delivery.
 pub(super) async fn add_to_set_status(
     status: &mut ConfigSetStatus,
-    (set, request): (&ConfigSet, Option<&PublishRequest>),
+    set: &ConfigSet,
+    request: Option<&PublishRequest>,
     client: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<(), Error> {
@@ -177,10 +179,6 @@ pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec
     )
 }
 
-fn has_rollouts(status: &ConfigNamespaceStatus) -> bool {
-    status.watch.is_some() || !status.rollouts.is_empty() || status.projections.iter().any(|it| it.rollout.is_some())
-}
-
 /// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or a watch. Reads it live, because
 /// the cache may lag behind the watch event that triggered this reconcile.
 async fn get_rollout_status(
@@ -188,7 +186,7 @@ async fn get_rollout_status(
     name: &str,
     context: &Context,
 ) -> Result<Option<(NamespacePath, ConfigNamespaceStatus)>, Error> {
-    let cached = context.known.namespaces.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
     let has_none = |cached: &ConfigNamespace| {
         let is_unconfigured =
             cached.spec.watch.is_none() && cached.spec.projections.iter().all(|it| it.rollout.is_none());
@@ -208,7 +206,7 @@ async fn get_rollout_status(
 
 fn publish_index(request: &PublishRequestView) -> i64 {
     let published = request.steps.iter().find(|step| step.kind == StepKind::Published);
-    published.map_or(0, |step| i64::try_from(step.position.index).unwrap_or(i64::MAX))
+    published.map_or(0, |step| to_revision(step.position.index))
 }
 
 /// Returns the log index at which each rollout and the watch began.
@@ -257,7 +255,7 @@ async fn find_original_change(
         revision: if written.is_undone {
             i64::MAX
         } else {
-            i64::try_from(written.index).unwrap_or(i64::MAX)
+            to_revision(written.index)
         },
         origin: if is_replaced {
             ValueOrigin::EarlierAndReplaced

@@ -56,10 +56,12 @@ pub fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, reason: &str
 /// Relays every review of `pending` that the cluster has not counted, and returns the rejected ones. Results are cached
 /// by object `uid` until `revision` changes. Without a `signer`, stamps are sent as stored.
 pub(crate) async fn relay_reviews(
-    (uid, revision): (&str, Option<i64>),
+    uid: &str,
+    revision: Option<i64>,
     reviews: &[Review],
     pending: &PendingGovernance,
-    (client, cache): (&OperatorClient, &ResultCache),
+    client: &OperatorClient,
+    cache: &ResultCache,
     signer: Option<&StampSigner<'_>>,
 ) -> Result<Vec<RefusedReview>, Error> {
     let mut rejected = Vec::new();
@@ -158,12 +160,12 @@ mod tests {
         let (reason, message) = ("SelfApproval", "ada has asked for it");
         let result = CommandResult::Refused(reason.to_owned(), message.to_owned());
         cache.insert("uid-1", review_cache_key(review, Some(7)), result);
-        let rejected = relay_reviews(("uid-1", Some(7)), reviews, &pending, (&client, &cache), None).await;
+        let rejected = relay_reviews("uid-1", Some(7), reviews, &pending, &client, &cache, None).await;
         assert_eq!(
             rejected.expect("nobody is called"),
             [to_refused_review(review, reason, message)]
         );
-        let rejected = relay_reviews(("uid-1", Some(8)), reviews, &pending, (&client, &cache), None).await;
+        let rejected = relay_reviews("uid-1", Some(8), reviews, &pending, &client, &cache, None).await;
         let retried = rejected.expect("it has no stamp to be sent with");
         assert_eq!(retried[0].reason, "NotStamped", "other rules may hold now");
     }

@@ -33,7 +33,7 @@ pub use crate::compat::in_controllers_namespace::*;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::runtime::context::{Context, EventSpec};
-use crate::runtime::watches;
+use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
 const CONCURRENCY: u16 = 8;
@@ -67,11 +67,7 @@ pub async fn run(
         watches::object_refs(&store.state_filter(is_affected))
     };
     controller
-        .watches(
-            context.watched_api::<ConfmanCluster>(client),
-            watches::config(),
-            cluster_dependents,
-        )
+        .watches(context.watched_api(client), watches::config(), cluster_dependents)
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -92,9 +88,8 @@ fn declared_cluster_id(object: &ConfigNamespace) -> Option<&str> {
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = object.uid().unwrap_or_default();
     let work = Box::pin(reconcile_namespace(&object, &context));
-    let result = context
-        .record_reconcile((ControllerKind::ConfigNamespace, object.as_ref()), work)
-        .await;
+    let work = context.record_reconcile(ControllerKind::ConfigNamespace, object.as_ref(), work);
+    let result = work.await;
     if let Err(error) = &result {
         context.publish_failure_event(object.as_ref(), error).await;
     }
@@ -148,9 +143,10 @@ async fn reconcile_namespace(
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_change(live, jiff::Timestamp::now()));
     let mut resync = RESYNC_INTERVAL;
-    if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &crate::runtime::conditions::now())
-    {
-        if status::differs_in_counts_only(&observed, &status) && !context.counts.try_acquire(Instant::now()) {
+    if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
+        if status::differs_in_counts_only(&observed, &status)
+            && !context.count_update_limiter().try_acquire(Instant::now())
+        {
             resync = resync.min(COUNTS_RETRY_DELAY);
         } else {
             status::write(&observed, &status, context).await?;

@@ -55,7 +55,8 @@ pub async fn run(
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let (store, revisions, synced) = (controller.store(), context.news.clone(), context.settled.clone());
+    let store = controller.store();
+    let (revisions, synced) = (context.revisions().clone(), context.synced_requests().clone());
     // A new declaration triggers the namespace's open requests; any change triggers those that are being rolled out.
     let namespace_dependents = move |config_namespace: ConfigNamespace| {
         let change = revisions.record(&config_namespace);
@@ -83,25 +84,17 @@ pub async fn run(
         watches::object_refs(&store.state_filter(needs_reconcile))
     };
     // An available cluster triggers its requests that are in backoff, including those in other Kubernetes namespaces.
-    let (requests, store, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
+    let (requests, stores, backoffs) = (controller.store(), context.stores().clone(), context.backoffs.clone());
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
         let needs_reconcile = |summary: &RequestSummary| {
-            is_serving && backoffs.count(&summary.uid().unwrap_or_default()) > 0 && store.may_target(summary, &names)
+            is_serving && backoffs.count(&summary.uid().unwrap_or_default()) > 0 && stores.may_target(summary, &names)
         };
         watches::object_refs(&requests.state_filter(needs_reconcile))
     };
     controller
-        .watches(
-            context.watched_api::<ConfmanCluster>(client),
-            watches::config(),
-            cluster_dependents,
-        )
-        .watches(
-            context.watched_api::<ConfigNamespace>(client),
-            watches::config(),
-            namespace_dependents,
-        )
+        .watches(context.watched_api(client), watches::config(), cluster_dependents)
+        .watches(context.watched_api(client), watches::config(), namespace_dependents)
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -123,19 +116,17 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
     let uid = summary.uid().unwrap_or_default();
     if let Some(action) = skip_if_synced(&summary, &uid, &context).await {
         // No reconcile is needed, so free the dispatch slot in case the request had one.
-        context
-            .turns
-            .forget(&summary.namespace().unwrap_or_default(), &summary.name_any());
+        let namespace = summary.namespace().unwrap_or_default();
+        context.request_queue().forget(&namespace, &summary.name_any());
         context.backoffs.reset(&uid);
         return Ok(action);
     }
-    if !context.turns.admit_or_enqueue(&summary) {
+    if !context.request_queue().admit_or_enqueue(&summary) {
         return Ok(Action::requeue(RESYNC_INTERVAL));
     }
     let work = Box::pin(reconcile_request(&summary, &context));
-    let result = context
-        .record_reconcile((ControllerKind::PublishRequest, summary.as_ref()), work)
-        .await;
+    let work = context.record_reconcile(ControllerKind::PublishRequest, summary.as_ref(), work);
+    let result = work.await;
     if let Err(error) = &result {
         context.publish_failure_event(summary.as_ref(), error).await;
     }
@@ -158,7 +149,8 @@ enum Requeue {
 /// The fast path: returns the requeue action if neither the object nor the cluster's view has changed since the last
 /// sync.
 async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
-    if summary.status.is_delivering || !context.settled.is_unchanged(uid, summary.resource_version().as_deref()) {
+    let synced = context.synced_requests();
+    if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
     }
     if summary.is_final() && summary.undo_until().is_none() {
@@ -171,7 +163,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     };
     // On an error, fall through to a full reconcile, which reports it.
     let view = connection.client.publish_request(&id).await.ok().flatten();
-    let view = view.filter(|view| context.settled.matches_view(uid, view))?;
+    let view = view.filter(|view| synced.matches_view(uid, view))?;
     Some(requeue_or_evict(
         requeue::delay(&view, jiff::Timestamp::now()),
         uid,
@@ -184,7 +176,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let (observed, client) = match observe::observe(summary, context).await? {
         Observation::Deleted => return Ok(Requeue::Scheduled(requeue_or_evict(None, &uid, context))),
         Observation::Unreadable(why) => {
-            status::write(summary, None, (None, &status::unreadable(summary, &why)), context).await?;
+            status::write(summary, None, None, &status::unreadable(summary, &why), context).await?;
             return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
         }
         Observation::Complete(observed, client) => (observed, client),
@@ -195,14 +187,14 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     if let Err(Error::Unsigned { reason, message }) = &result
         && let Some(status) = status::awaiting_signature(&observed, reason, message, &now)
     {
-        status::write(summary, read_version.clone(), (old, &status), context).await?;
+        status::write(summary, read_version.clone(), old, &status, context).await?;
     }
     let result = result?;
     let mut written_version = None;
     if let Some(mut status) = status::compute_status(&observed, &plan, &result, &now) {
-        let request = (&observed.object, result.request.as_ref());
-        delivery::add_to_request_status(&mut status, request, client.as_ref(), context).await?;
-        written_version = status::write(summary, read_version.clone(), (old, &status), context).await?;
+        let view = result.request.as_ref();
+        delivery::add_to_request_status(&mut status, &observed.object, view, client.as_ref(), context).await?;
+        written_version = status::write(summary, read_version.clone(), old, &status, context).await?;
         for event in events::new_events(&old.cloned().unwrap_or_default(), &status) {
             context.publish_event(&observed.object, event).await;
         }
@@ -222,7 +214,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
         && will_reconcile_again
     {
-        context.settled.remember(&uid, version, request);
+        context.synced_requests().remember(&uid, version, request);
     }
     Ok(next)
 }

@@ -40,13 +40,13 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::facts::to_revision;
 use self::observe::RolloutOwner;
 use self::plan::STOPPED_POLL_INTERVAL;
 use self::progress::RolloutProgress;
 use crate::controllers::config_map;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
+use crate::rollout_phase::{has_rollouts, to_revision};
 use crate::runtime::connect::{self, Reachability};
 use crate::runtime::context::Context;
 use crate::runtime::watches;
@@ -86,10 +86,7 @@ pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Co
 }
 
 fn has_work(status: &ConfigNamespaceStatus) -> bool {
-    let mut projections = status.projections.iter();
-    status.watch.is_some()
-        || projections.any(|it| it.rollout.is_some())
-        || RolloutProgress::from_status(status) != RolloutProgress::default()
+    has_rollouts(status) || status.watch_progress.is_some()
 }
 
 async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {

@@ -42,10 +42,17 @@ pub struct AddressOverride {
 pub struct NodeAddress {
     /// Name of the node's pod.
     pub pod: String,
-    /// `https://host:port` of the internal API, for the operator.
+    #[doc(hidden)]
     pub courier_url: String,
     /// `host:port` for Raft peers.
     pub peer_address: String,
+}
+
+impl NodeAddress {
+    /// `https://host:port` of the internal API, for the operator.
+    pub fn internal_url(&self) -> &str {
+        &self.courier_url
+    }
 }
 
 /// Parses `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…`.

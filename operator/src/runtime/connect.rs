@@ -44,7 +44,7 @@ pub async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Reach
         let message = format!("ConfmanCluster {name} is not bootstrapped yet");
         return Ok(Reachability::NotYet("ClusterNotReady", message));
     };
-    Ok(match context.couriers.get(&cluster).await {
+    Ok(match context.node_clients().get(&cluster).await {
         Ok(node_client) => Reachability::Ready(Box::new(node_client), id),
         // An API server outage says nothing about the cluster, so retry instead of setting a condition.
         Err(NodeClientError::Read(error)) if is_outage(&error) => return Err(NodeClientError::Read(error).into()),
@@ -59,7 +59,7 @@ pub(crate) async fn find_cluster(
     namespace: &str,
     name: &str,
 ) -> Result<Option<Arc<ConfmanCluster>>, Error> {
-    let cached = context.known.clusters.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores().clusters.get(&ObjectRef::new(name).within(namespace));
     if let Some(cached) = cached.filter(|cluster| has_recorded_id(cluster)) {
         return Ok(Some(cached));
     }
@@ -154,7 +154,7 @@ async fn find_config_namespace(
     name: &str,
     context: &Context,
 ) -> Result<Option<Arc<ConfigNamespace>>, Error> {
-    let cached = context.known.namespaces.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
     if let Some(cached) = cached.filter(|cached| revision(cached).is_some()) {
         return Ok(Some(cached));
     }

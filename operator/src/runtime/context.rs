@@ -41,7 +41,7 @@ const API_TIMEOUT: Duration = Duration::from_secs(10);
 /// Kubernetes limits the note of an Event to 1 KiB.
 const MAX_NOTE_BYTES: usize = 1000;
 
-/// Shared by all controllers; cheap to clone.
+/// Shared by all controllers; cheap to clone. The hidden fields keep their released names; use their accessors.
 #[derive(Clone)]
 pub struct Context {
     /// Client for requests other than watches; it has timeouts and no automatic retries.
@@ -52,34 +52,34 @@ pub struct Context {
     pub watched: Option<String>,
     /// Node image for new clusters that omit `spec.image`.
     pub node_image: String,
-    /// Informer caches of the watched objects.
+    #[doc(hidden)]
     pub known: Stores,
-    /// The operator's client for the nodes of each cluster.
+    #[doc(hidden)]
     pub couriers: NodeClients,
     /// Client for the admission service, which signs stamps.
     pub admission: AdmissionClient,
     /// Retry backoff of each failing object.
     pub backoffs: Backoffs,
-    /// The latest reconcile of each object, for the debug page.
+    #[doc(hidden)]
     pub looks: ReconcileLog,
-    /// Recent results of node commands, cached so that a reconcile does not resend them.
+    #[doc(hidden)]
     pub answers: ResultCache,
-    /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
+    #[doc(hidden)]
     pub news: Revisions,
-    /// Requests whose status is up to date.
+    #[doc(hidden)]
     pub settled: SyncedRequests,
-    /// The fair queue that paces request reconciles.
+    #[doc(hidden)]
     pub turns: FairQueue,
     /// Digests of the resources last applied for each cluster.
     pub applied: AppliedCache,
-    /// How long each node has been unreachable.
+    #[doc(hidden)]
     pub silences: UnreachableNodes,
     /// The cached issuer of `ServiceAccount` tokens.
     pub token_issuers: TokenIssuerCache,
     /// Whether admission is enforced, which is required before any request or review is relayed.
     pub guards: AdmissionGuards,
     pub metrics: Metrics,
-    /// Rate limit for status updates in which only counters have changed.
+    #[doc(hidden)]
     pub counts: RateLimiter,
     /// Prometheus client of each cluster, for rollout checks.
     pub(crate) prometheus: prometheus::Clients,
@@ -134,6 +134,55 @@ impl Context {
         })
     }
 
+    /// Informer caches of the watched objects.
+    pub(crate) fn stores(&self) -> &Stores {
+        &self.known
+    }
+
+    /// The operator's client for the nodes of each cluster.
+    pub(crate) fn node_clients(&self) -> &NodeClients {
+        &self.couriers
+    }
+
+    /// The latest reconcile of each object, for the debug page.
+    pub(crate) fn reconcile_log(&self) -> &ReconcileLog {
+        &self.looks
+    }
+
+    /// Recent results of node commands, cached so that a reconcile does not resend them.
+    pub(crate) fn result_cache(&self) -> &ResultCache {
+        &self.answers
+    }
+
+    /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
+    pub(crate) fn revisions(&self) -> &Revisions {
+        &self.news
+    }
+
+    /// Requests whose status is up to date.
+    pub(crate) fn synced_requests(&self) -> &SyncedRequests {
+        &self.settled
+    }
+
+    /// The fair queue that paces request reconciles.
+    pub(crate) fn request_queue(&self) -> &FairQueue {
+        &self.turns
+    }
+
+    /// How long each node has been unreachable.
+    pub(crate) fn unreachable_nodes(&self) -> &UnreachableNodes {
+        &self.silences
+    }
+
+    /// Rate limit for status updates in which only counters have changed.
+    pub(crate) fn count_update_limiter(&self) -> &RateLimiter {
+        &self.counts
+    }
+
+    pub(crate) fn set_stores(&mut self, stores: Stores) {
+        self.known = stores;
+    }
+
     /// Whether the platform assigns the UIDs and GIDs of pods and rejects others, as `OpenShift` does. Queried once.
     pub async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
         let detect = async || {
@@ -148,13 +197,13 @@ impl Context {
     fn uid_caches(&self) -> [&dyn Forget; 9] {
         [
             &self.backoffs.by_uid,
-            &self.looks.by_uid,
-            &self.answers.by_uid,
-            &self.news.by_uid,
-            &self.settled.by_uid,
+            &self.reconcile_log().by_uid,
+            &self.result_cache().by_uid,
+            &self.revisions().by_uid,
+            &self.synced_requests().by_uid,
             &self.applied.by_uid,
-            &self.silences.since,
-            &self.couriers.by_uid,
+            &self.unreachable_nodes().since,
+            &self.node_clients().by_uid,
             &self.prometheus.by_cluster,
         ]
     }
@@ -167,34 +216,36 @@ impl Context {
     /// Runs `work` as one reconcile of `object`, and records its duration and result in the metrics and the debug page.
     pub async fn record_reconcile<K: Resource<DynamicType = ()>, T>(
         &self,
-        (kind, object): (ControllerKind, &K),
+        kind: ControllerKind,
+        object: &K,
         work: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
         let started = Instant::now();
-        self.looks.begin(kind, object);
+        self.reconcile_log().begin(kind, object);
         let result = work.await;
         self.metrics.record_reconcile(kind, result.is_ok(), started.elapsed());
-        self.looks.end(&object.uid().unwrap_or_default(), result.as_ref().err());
+        self.reconcile_log()
+            .end(&object.uid().unwrap_or_default(), result.as_ref().err());
         result
     }
 
     /// Evicts all deleted objects from the caches. An object recreated under the same name has a new UID, and no
     /// controller reports the old one as missing.
     pub fn evict_deleted_objects(&self) {
-        let known = &self.known;
+        let stores = self.stores();
         let mut live_uids = HashSet::new();
-        live_uids.extend(known.clusters.state().iter().filter_map(|object| object.uid()));
-        live_uids.extend(known.namespaces.state().iter().filter_map(|object| object.uid()));
-        live_uids.extend(known.requests.state().iter().filter_map(|object| object.uid()));
-        live_uids.extend(known.sets.state().iter().filter_map(|object| object.uid()));
-        self.uid_caches().into_iter().for_each(|known| known.keep(&live_uids));
+        live_uids.extend(stores.clusters.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(stores.namespaces.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(stores.requests.state().iter().filter_map(|object| object.uid()));
+        live_uids.extend(stores.sets.state().iter().filter_map(|object| object.uid()));
+        self.uid_caches().into_iter().for_each(|cache| cache.keep(&live_uids));
     }
 
     /// Evicts an object from the caches if `error` says that it was deleted before its reconcile.
     pub fn evict_if_not_found<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
         if let ControllerError::ObjectNotFound(deleted) = error {
             self.forget(deleted.extra.uid.as_deref().unwrap_or_default());
-            self.turns
+            self.request_queue()
                 .forget(deleted.namespace.as_deref().unwrap_or_default(), &deleted.name);
         }
     }

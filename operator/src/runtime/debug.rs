@@ -103,7 +103,7 @@ fn build_page(context: &Context) -> DebugPage {
             .unwrap_or_default()
     };
     let states: Vec<_> = context
-        .looks
+        .reconcile_log()
         .by_uid
         .with(|all| all.iter().map(|(uid, state)| (uid.clone(), state.clone())).collect());
     let mut objects: Vec<_> = states
@@ -129,7 +129,7 @@ fn build_page(context: &Context) -> DebugPage {
         leads,
         // A standby replica does not check admission enforcement.
         not_guarded: context.guards.violation().filter(|_| leads),
-        requests_waiting: context.turns.queued(),
+        requests_waiting: context.request_queue().queued(),
         more,
         objects,
     }
@@ -196,7 +196,7 @@ mod tests {
         for (index, error) in failures.into_iter().enumerate() {
             let object = request(&format!("number-{index}"));
             let result = context
-                .record_reconcile((ControllerKind::PublishRequest, &object), async { Err::<(), _>(error) })
+                .record_reconcile(ControllerKind::PublishRequest, &object, async { Err::<(), _>(error) })
                 .await;
             result.expect_err("it fails");
         }
@@ -214,19 +214,19 @@ mod tests {
         let (good, bad, busy, gone) = (request("good"), request("bad"), request("busy"), request("gone"));
         for object in [&good, &bad] {
             let result = context
-                .record_reconcile((ControllerKind::PublishRequest, object), async { Ok(()) })
+                .record_reconcile(ControllerKind::PublishRequest, object, async { Ok(()) })
                 .await;
             result.expect("it goes well");
         }
         context.backoffs.next_delay("bad");
         context.backoffs.next_delay("bad");
-        context.looks.begin(ControllerKind::PublishRequest, &busy);
+        context.reconcile_log().begin(ControllerKind::PublishRequest, &busy);
         let evict = async {
             context.forget("gone");
             Ok(())
         };
         context
-            .record_reconcile((ControllerKind::PublishRequest, &gone), evict)
+            .record_reconcile(ControllerKind::PublishRequest, &gone, evict)
             .await
             .expect("it goes well");
         let shown = page_json(&context);

@@ -104,11 +104,6 @@ impl AdmissionGuards {
         })
     }
 
-    /// Returns `Ok` if admission is enforced, `Err` with the cause if not, and `None` if checking is disabled.
-    pub fn enforcement(&self) -> Option<Result<(), String>> {
-        (!self.expected.is_empty()).then(|| self.violation().map_or(Ok(()), Err))
-    }
-
     /// Returns why nothing may be relayed, or `None` if every object was intact at the last check.
     pub fn violation(&self) -> Option<String> {
         let violations = self.violations.read();

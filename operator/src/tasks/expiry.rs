@@ -22,7 +22,7 @@ pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster
         return Ok(());
     };
     let now = jiff::Timestamp::now();
-    let (stores, names) = (&context.known, Some(ClusterNames::for_cluster(cluster)));
+    let (stores, names) = (context.stores(), Some(ClusterNames::for_cluster(cluster)));
     let expired = stores
         .requests
         .state_filter(|request| is_expired(request, ttl, now) && stores.cluster_of(request) == names);

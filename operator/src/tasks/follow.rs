@@ -44,7 +44,7 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
     let mut ticker = tokio::time::interval(SYNC_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while stop.run_until_cancelled(ticker.tick()).await.is_some() {
-        let desired = desired_sources(&context.known);
+        let desired = desired_sources(context.stores());
         running.retain(|source, _| desired.contains(source));
         for source in desired {
             running.entry(source.clone()).or_insert_with(|| {
@@ -56,7 +56,7 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
                         match source {
                             WatchSource::Cluster(name) => cluster::watch_changes(&name, &triggers, &context).await,
                             WatchSource::ConfigMaps(namespace) => {
-                                watch_config_maps(&namespace, &context.known, &triggers, client).await;
+                                watch_config_maps(&namespace, context.stores(), &triggers, client).await;
                             }
                         }
                     };

@@ -30,7 +30,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
 pub async fn run(context: SharedContext, stop: CancellationToken) {
     // Until the caches have synced, every object would look deleted.
-    if stop.run_until_cancelled(context.known.wait_until_ready()).await != Some(true) {
+    if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
         return;
     }
     while stop
@@ -45,7 +45,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
         if context.guards.violation().is_some() {
             continue;
         }
-        for cluster in context.known.clusters.state() {
+        for cluster in context.stores().clusters.state() {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
@@ -57,17 +57,17 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
 /// Updates the gauges for the request queue, object health and rollouts. Requests are left out: their state concerns
 /// the requester.
 fn update_metrics(context: &Context) {
-    let (known, metrics) = (&context.known, &context.metrics);
-    metrics.set_queued_requests(context.turns.queued());
-    let clusters = health_of_objects(context, &known.clusters, |cluster| {
+    let (stores, metrics) = (context.stores(), &context.metrics);
+    metrics.set_queued_requests(context.request_queue().queued());
+    let clusters = health_of_objects(context, &stores.clusters, |cluster| {
         Some(&cluster.status.as_ref()?.conditions)
     });
     metrics.set_object_health(ControllerKind::ConfmanCluster, &clusters);
-    let namespaces = health_of_objects(context, &known.namespaces, |namespace| {
+    let namespaces = health_of_objects(context, &stores.namespaces, |namespace| {
         Some(&namespace.status.as_ref()?.conditions)
     });
     metrics.set_object_health(ControllerKind::ConfigNamespace, &namespaces);
-    let all = known.namespaces.state();
+    let all = stores.namespaces.state();
     let phases = all.iter().filter_map(|it| worst_phase(it.status.as_ref()?));
     metrics.set_rollout_phases(&phases.collect::<Vec<_>>());
 }
@@ -99,7 +99,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
         tracing::warn!(cluster, error, "{what} could not be listed");
     };
-    let client = match context.couriers.get(cluster).await {
+    let client = match context.node_clients().get(cluster).await {
         Ok(client) => client,
         Err(error) => return log_failure("deleted objects", error.into()),
     };
@@ -133,7 +133,7 @@ async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorCl
         let uid = request.id.to_string();
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
         let is_cached = context
-            .known
+            .stores()
             .requests
             .get(&object)
             .is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
@@ -175,7 +175,7 @@ async fn release_orphaned_namespaces(
         } = &claim;
         // A new object with the same name takes over or releases the path when it is reconciled.
         let object = ObjectRef::new(name).within(kubernetes_namespace);
-        let cached = context.known.namespaces.get(&object);
+        let cached = context.stores().namespaces.get(&object);
         if cached.is_some_and(|object| refers_to(&object, cluster)) {
             continue;
         }

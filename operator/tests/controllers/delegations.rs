@@ -24,14 +24,14 @@ impl TenantNamespace<'_> {
     }
 
     /// Applies the `ConfigNamespace` `name`, stamped as written by `author`.
-    async fn declare(&self, name: &str, path: &str, (author, workflow): (&str, Value)) {
+    async fn declare(&self, name: &str, path: &str, author: &str, workflow: Value) {
         let present = self.api().find(name).await;
         let in_force = present.and_then(|present| present.status?.governance_stamp);
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": CLUSTER, "namespace": self.world.namespace}, "path": path, "workflow": workflow}});
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let (id, stamper) = (self.world.cluster_id().await, &self.world.stamper);
-        let stamp = stamper.governance(&id, (&self.namespace, name), &object.spec, (author, in_force));
+        let stamp = stamper.governance(&id, &self.namespace, name, &object.spec, author, in_force);
         object.annotations_mut().insert(GOVERNANCE_STAMP.to_owned(), stamp);
         let params = PatchParams::apply("delegations-test").force();
         let written = self.api().patch(name, &params, &Patch::Apply(&object)).await;
@@ -50,10 +50,9 @@ async fn approve_pending(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
     let id = waiting.uid().expect("it is stored");
-    let review =
-        world
-            .stamper
-            .governance_review(&id, &id, &pending.expect("it is shown"), (reviewer, Decision::Approve));
+    let review = world
+        .stamper
+        .governance_review(&id, &id, &pending.expect("it is shown"), reviewer, Decision::Approve);
     let api = world.api::<ConfmanCluster>();
     let added = api.add_review(CLUSTER, review).await;
     added.expect("without admission it is stored");

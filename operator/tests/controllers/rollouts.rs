@@ -30,11 +30,7 @@ fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject>
 }
 
 /// Applies a workload that uses the `ConfigMap` of the same name, as Argo CD or Flux would. Returns its generation.
-async fn apply_workload(
-    client: &Client,
-    (namespace, kind, name): (&str, &str, &str),
-    annotations: Value,
-) -> Option<i64> {
+async fn apply_workload(client: &Client, namespace: &str, kind: &str, name: &str, annotations: Value) -> Option<i64> {
     let labels = json!({"app": name});
     let object = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name, "annotations": annotations},
         "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec(name)}}});
@@ -110,8 +106,8 @@ async fn operator_may_only_restart_opted_in_workloads() {
     rbac::bind(client, &team, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     let operator = Client::try_from(rbac::config(namespace).await).expect("a client can be built");
     for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
-        apply_workload(client, (&team, kind, "in"), opted_in.clone()).await;
-        apply_workload(client, (&team, kind, "out"), json!({})).await;
+        apply_workload(client, &team, kind, "in", opted_in.clone()).await;
+        apply_workload(client, &team, kind, "out", json!({})).await;
         let api = workloads(&operator, &team, kind);
         eventually("the policy is in force", async || {
             let response = api
@@ -196,7 +192,9 @@ async fn rollout_removal_requires_two_admins() {
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     apply_workload(
         client,
-        (namespace, "Deployment", "shop-canary"),
+        namespace,
+        "Deployment",
+        "shop-canary",
         json!({ROLLOUT_OPT_IN: "payments"}),
     )
     .await;
@@ -243,7 +241,9 @@ async fn replaced_change_and_its_retry_are_not_delivered() {
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     apply_workload(
         client,
-        (namespace, "Deployment", "shop"),
+        namespace,
+        "Deployment",
+        "shop",
         json!({ROLLOUT_OPT_IN: "payments"}),
     )
     .await;
@@ -305,7 +305,9 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
     maps.wait_until("shop", "it is projected", |_| true).await;
     apply_workload(
         client,
-        (namespace, "Deployment", "shop"),
+        namespace,
+        "Deployment",
+        "shop",
         json!({ROLLOUT_OPT_IN: "payments"}),
     )
     .await;

@@ -49,9 +49,11 @@ impl Stamper {
     pub(crate) fn governance(
         &self,
         cluster_id: &str,
-        (namespace, name): (&str, &str),
+        namespace: &str,
+        name: &str,
         spec: &ConfigNamespaceSpec,
-        (username, in_force): (&str, Option<String>),
+        username: &str,
+        in_force: Option<String>,
     ) -> String {
         let statement = GovernanceStatement {
             cluster_id: parse_cluster_id(cluster_id),
@@ -113,7 +115,8 @@ impl Stamper {
         cluster_id: &str,
         uid: &str,
         pending: &PendingGovernance,
-        (username, decision): (&str, Decision),
+        username: &str,
+        decision: Decision,
     ) -> Value {
         let digest = &pending.digest;
         let statement = ReviewStatement {

@@ -342,7 +342,7 @@ impl World {
             .and_then(|status| status.governance_stamp.clone());
         let name = object.name_any();
         self.stamper
-            .governance(&id, (&self.namespace, &name), &object.spec, (author, in_force))
+            .governance(&id, &self.namespace, &name, &object.spec, author, in_force)
     }
 
     /// Submits request `name` as `requester`, to publish `value` at `api-version`.

@@ -40,10 +40,10 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
         return;
     };
     let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
-    let client = context.couriers.get(&observed.cluster).await;
+    let client = context.node_clients().get(&observed.cluster).await;
     let Some(client) = client
         .ok()
-        .and_then(|client| client.for_endpoint(&leader.courier_url).ok())
+        .and_then(|client| client.for_endpoint(leader.internal_url()).ok())
     else {
         return;
     };

@@ -71,7 +71,7 @@ pub(super) async fn reconcile_governance(observed: &Observed, context: &Context)
     if !is_reachable || context.guards.violation().is_some() {
         return None;
     }
-    let client = context.couriers.get(&observed.cluster).await.ok()?;
+    let client = context.node_clients().get(&observed.cluster).await.ok()?;
     match reconcile_with_client(&observed.cluster, &client, context).await {
         Ok(result) => Some(result),
         Err(error) => {
@@ -114,7 +114,7 @@ async fn relay_spec_and_reviews(
     context: &Context,
     result: &mut GovernanceResult,
 ) -> Result<(), Error> {
-    let (uid, cache) = (cluster.uid().unwrap_or_default(), &context.answers);
+    let (uid, cache) = (cluster.uid().unwrap_or_default(), context.result_cache());
     let signer = StampSigner::new(cluster, client, context);
     match plan(cluster, &result.live) {
         Plan::NoChange => {}
@@ -144,7 +144,7 @@ async fn relay_spec_and_reviews(
         }
     }
     if let Some(pending) = &result.live.pending {
-        let relayed = relay_reviews((&uid, None), reviews(cluster), pending, (client, cache), Some(&signer));
+        let relayed = relay_reviews(&uid, None, reviews(cluster), pending, client, cache, Some(&signer));
         result.refused_reviews = relayed.await?;
         result.approvers = collect_approvers(pending, reviews(cluster), &result.refused_reviews);
         result.live = read_live_governance(client).await?;

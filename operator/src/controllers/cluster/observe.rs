@@ -24,6 +24,7 @@ use super::members::{self, has_quorum};
 use super::model::{
     CLUSTER_ID_ANNOTATION, Observed, ResourceInputs, SecretState, ServingCertificate, TOKEN_ENTRY, replicas,
 };
+use super::resources::metadata::STATEFUL_SET_KIND;
 use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
 use crate::error::{Error, with_causes};
 use crate::names::{self, ClusterNames};
@@ -55,7 +56,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     let id = resolve_cluster_id(cluster, ca_secret);
     let stateful_set = get_stateful_set(&names, context).await?;
     let count = node_count(cluster).max(stateful_set.as_ref().map_or(0, replicas));
-    let addresses = context.couriers.addresses(cluster, count);
+    let addresses = context.node_clients().addresses(cluster, count);
     let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
         let subjects = resources::secrets::CertificateSubjects {
             cluster_id: &id,
@@ -65,13 +66,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         resources::secrets::check_renewal(secret_state(secret, ca_secret, &original_uid), secret, &subjects)
     };
     let mut resolved = image::resolve(cluster, stateful_set.as_ref(), &context.node_image);
-    let (serving_certificate, deferred_tls) = certificate::observe(
-        &mut resolved,
-        stateful_set.as_ref(),
-        (ca_secret, nodes.as_ref()),
-        context,
-    )
-    .await?;
+    let (serving_certificate, deferred_tls) =
+        certificate::observe(&mut resolved, stateful_set.as_ref(), ca_secret, nodes.as_ref(), context).await?;
     let hosts = tls::managed_hosts(&resolved);
     let mut observed = Observed {
         cluster: resolved,
@@ -102,7 +98,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         id,
     };
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
-    observed.unreachable_for = context.silences.record(&uid, &observed.node_statuses);
+    observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
     observed.losses = node_loss::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
@@ -171,7 +167,7 @@ fn resources_to_apply(
     let is_missing = set.is_none()
         && desired
             .iter()
-            .any(|object| resources::is_kind(object, statefulset::KIND));
+            .any(|object| resources::is_kind(object, STATEFUL_SET_KIND));
     Ok((is_missing || context.applied.is_due(&observed.uid(), &desired)).then_some(desired))
 }
 
@@ -218,7 +214,7 @@ async fn conflicting_resources(observed: &Observed, context: &Context) -> Result
 /// Reads the cluster's stamp keys and the pending key updates. Best effort with a short timeout, so that the status is
 /// not delayed.
 async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
-    let Ok(client) = context.couriers.get(&observed.cluster).await else {
+    let Ok(client) = context.node_clients().get(&observed.cluster).await else {
         return;
     };
     let response = tokio::time::timeout(STATUS_TIMEOUT, client.stamp_keys()).await;
@@ -270,18 +266,18 @@ async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<V
             return Ok(vec![None; observed.nodes.len()]);
         }
     }
-    let client = context.couriers.get(&observed.cluster).await?;
+    let client = context.node_clients().get(&observed.cluster).await?;
     let requests = observed.nodes.iter().map(|node| fetch_node_status(&client, node));
     let statuses: Vec<_> = futures::future::join_all(requests).await;
     if statuses.iter().all(Option::is_none) {
         // The client certificate may have been reissued, so rebuild the client next time.
-        context.couriers.by_uid.forget(&observed.uid());
+        context.node_clients().by_uid.forget(&observed.uid());
     }
     Ok(statuses)
 }
 
 async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
-    let node_client = client.for_endpoint(&node.courier_url).ok()?;
+    let node_client = client.for_endpoint(node.internal_url()).ok()?;
     let response = tokio::time::timeout(STATUS_TIMEOUT, node_client.status()).await;
     match response {
         Ok(Ok(status)) => Some(status),

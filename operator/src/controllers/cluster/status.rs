@@ -55,7 +55,8 @@ pub(super) fn stalled_status(
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
-    (result, governance): (&ExecutionResult, Option<&GovernanceResult>),
+    result: &ExecutionResult,
+    governance: Option<&GovernanceResult>,
     now: &Time,
 ) -> ConfmanClusterStatus {
     let old = observed.cluster.status.clone().unwrap_or_default();

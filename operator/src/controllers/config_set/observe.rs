@@ -39,7 +39,7 @@ pub(super) async fn observe(
     .await?;
     // Read the request before the live values, so that those are never older than a `Published` state seen here.
     let current = get_request(desired_name.clone(), &set, context).await?;
-    let mut earlier = context.known.requests.state_filter(|request| {
+    let mut earlier = context.stores().requests.state_filter(|request| {
         let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
         is_of_set && request.metadata.namespace == set.metadata.namespace && request.metadata.name != desired_name
     });
@@ -49,12 +49,12 @@ pub(super) async fn observe(
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
     let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
     let live = match (&connection, &desired) {
-        (Ok(connection), Ok(desired)) => compare_live_values((&set, previous.as_ref()), desired, connection).await?,
+        (Ok(connection), Ok(desired)) => compare_live_values(&set, previous.as_ref(), desired, connection).await?,
         (Err(cause), _) => Err(cause.clone()),
         (Ok(_), Err(error)) => Err(("InvalidSpec", error.to_string())),
     };
     let mut claimed = BTreeMap::new();
-    let mut siblings = context.known.sets.state_filter(|other| other.is_sibling_of(summary));
+    let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     for other in siblings {
         claimed.extend(other.keys().map(|key| (key.clone(), other.name_any())));
@@ -90,7 +90,8 @@ async fn get_request(
 
 /// Compares value digests with the cluster. A key that the set published but no longer lists differs while it is live.
 async fn compare_live_values(
-    (set, previous): (&ConfigSet, Option<&PublishRequest>),
+    set: &ConfigSet,
+    previous: Option<&PublishRequest>,
     desired: &BTreeMap<ConfigKey, ConfigValue>,
     connection: &ClusterConnection,
 ) -> Result<Result<CompareResponse, (&'static str, String)>, Error> {

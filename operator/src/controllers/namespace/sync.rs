@@ -105,17 +105,17 @@ pub(super) async fn sync_namespace(
         let uid = object.uid().unwrap_or_default();
         let status = object.status.as_ref();
         let reviews = status.map_or(&[][..], |status| &status.reviews);
-        let cache_scope = (uid.as_str(), status.and_then(|status| status.revision));
-        let (destination, signer) = ((client, &context.answers), StampSigner::new(object, client, context));
-        refused_reviews =
-            match governance::relay_reviews(cache_scope, reviews, pending, destination, Some(&signer)).await {
-                // The object is retried anyway, and its projections must not wait for admission.
-                Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
-                    has_unsigned_reviews = true;
-                    status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
-                }
-                relayed => relayed?,
-            };
+        let revision = status.and_then(|status| status.revision);
+        let (cache, signer) = (context.result_cache(), StampSigner::new(object, client, context));
+        let relayed = governance::relay_reviews(&uid, revision, reviews, pending, client, cache, Some(&signer));
+        refused_reviews = match relayed.await {
+            // The object is retried anyway, and its projections must not wait for admission.
+            Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
+                has_unsigned_reviews = true;
+                status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
+            }
+            relayed => relayed?,
+        };
         live = read_live().await?;
     }
     let request = match &live.governance {

@@ -46,7 +46,7 @@ pub(super) async fn execute(
         }
         Plan::Relay(actions) => {
             for action in actions {
-                is_changed |= relay_review(action.clone(), observed, (client, &signer), context, &mut result).await?;
+                is_changed |= relay_review(action.clone(), observed, client, &signer, context, &mut result).await?;
             }
         }
     }
@@ -65,7 +65,8 @@ pub(super) async fn execute(
 async fn relay_review(
     action: ReviewAction,
     observed: &Observed,
-    (client, signer): (&OperatorClient, &StampSigner<'_>),
+    client: &OperatorClient,
+    signer: &StampSigner<'_>,
     context: &Context,
     result: &mut RelayResult,
 ) -> Result<bool, Error> {
@@ -98,9 +99,10 @@ async fn relay_review(
             result
                 .refused_reviews
                 .push(to_refused_review(&review, &reason, &message));
-            let (uid, cache_key) = (observed.object.uid(), review_cache_key(&review, observed.revision));
+            let uid = observed.object.uid().unwrap_or_default();
+            let cache_key = review_cache_key(&review, observed.revision);
             let rejection = CommandResult::Refused(reason, message);
-            context.answers.insert(&uid.unwrap_or_default(), cache_key, rejection);
+            context.result_cache().insert(&uid, cache_key, rejection);
             Ok(false)
         }
     }

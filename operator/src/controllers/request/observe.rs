@@ -72,7 +72,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         id,
         view,
         revision,
-        cached_results: context.answers.for_object(&uid),
+        cached_results: context.result_cache().for_object(&uid),
     };
     Ok(Observation::Complete(Box::new(observed), client))
 }
@@ -81,6 +81,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
 /// backoff.
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
-    let is_newest = context.settled.is_at_least_recorded(&uid, &summary.resource_version()?);
+    let version = summary.resource_version()?;
+    let is_newest = context.synced_requests().is_at_least_recorded(&uid, &version);
     (is_newest && context.backoffs.count(&uid) == 0).then(|| summary.full_object())?
 }

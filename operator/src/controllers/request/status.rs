@@ -273,7 +273,7 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
                 "{counted} of {required} approvals; status.eligibleApprovers says who can give them"
             )];
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
-            parts.extend(terms::describe(terms::from_view(request)));
+            parts.extend(terms::describe(request.terms()));
             parts.extend(
                 held.filter(|held| held.reason == terms::FROZEN)
                     .map(|held| held.message.clone()),
@@ -331,7 +331,8 @@ fn already_applied_message(request: &PublishRequestView) -> String {
 pub(super) async fn write(
     summary: &RequestSummary,
     read_version: Option<String>,
-    (old, status): (Option<&PublishRequestStatus>, &PublishRequestStatus),
+    old: Option<&PublishRequestStatus>,
+    status: &PublishRequestStatus,
     context: &Context,
 ) -> Result<Option<String>, Error> {
     let namespace = summary.namespace().unwrap_or_default();

@@ -57,7 +57,7 @@ pub(super) async fn execute_rollout(
                 }
             }
             Step::Restart { workload, uid, restart } => {
-                let patched = set_restart_annotation(&namespace, (&workload, &uid), &restart, context).await;
+                let patched = set_restart_annotation(&namespace, &workload, &uid, &restart, context).await;
                 record_restart(
                     &mut status,
                     &workload,
@@ -156,7 +156,8 @@ fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<Str
 
 async fn set_restart_annotation(
     namespace: &str,
-    (workload, uid): (&WorkloadRef, &str),
+    workload: &WorkloadRef,
+    uid: &str,
     restart: &str,
     context: &Context,
 ) -> kube::Result<()> {
@@ -208,10 +209,8 @@ async fn undo_request(
         CommandResult::Accepted(_) => None,
         CommandResult::Refused(_, message) => Some(message),
     };
-    let request = context
-        .known
-        .requests
-        .find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
+    let requests = &context.stores().requests;
+    let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
     let name = request.as_ref().map_or(id.to_string(), |request| request.name_any());
     let (reason, note) = match &rejection {
         None => ("AutoUndone", format!("request {name} was undone: {cause}")),

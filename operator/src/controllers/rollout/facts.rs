@@ -162,11 +162,6 @@ pub(super) enum Step {
     },
 }
 
-/// Converts a log index to the signed integer that the status stores.
-pub(super) fn to_revision(index: u64) -> i64 {
-    i64::try_from(index).unwrap_or(i64::MAX)
-}
-
 /// Parses an optional timestamp from the status.
 pub(super) fn parse_time(text: Option<&String>) -> Option<Timestamp> {
     text?.parse().ok()

@@ -1,8 +1,7 @@
 //! Queries over the publications (changes and undos) between two log indexes.
 
+use crate::rollout_phase::to_revision;
 use confman_api::projection::Publication;
-
-use super::facts::to_revision;
 
 /// Limit on each list of log indexes in a status.
 pub(super) const MAX_CHANGES: usize = 64;

@@ -21,13 +21,14 @@ use confman_translate::rollout::Stage;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration, to_revision};
+use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration};
 use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::History;
 use super::observed::Observed;
 use super::{blame, checks};
 use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::controllers::config_map::short_digest;
+use crate::rollout_phase::to_revision;
 
 /// After a revert, a stage waits up to this long (or its deadline) for its checks to recover; 5-minute rates are
 /// common.

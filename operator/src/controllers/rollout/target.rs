@@ -8,11 +8,10 @@ use confman_crds::{GoodContent, PROJECTION_DIGEST, PROJECTION_REVISION, ROLLOUT_
 use kube::ResourceExt as _;
 
 use super::contents::plan_config_map;
-use super::facts::to_revision;
 use super::history::{History, MAX_CHANGES, record_indexes};
 use super::observed::Observed;
 use crate::controllers::config_map::plan::{content_digest, to_projection};
-use crate::rollout_phase::{RolloutPhase, last_good_revision, phase};
+use crate::rollout_phase::{RolloutPhase, last_good_revision, phase, to_revision};
 
 /// Returns the status to plan from: the stored one aligned with the spec and the published content, or a new one.
 pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<String, Files>) -> RolloutStatus {

@@ -9,11 +9,12 @@ use confman_crds::{DeliveryState as State, WatchProgress, WorkloadStatus};
 use confman_translate::rollout::WatchSettings;
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration, to_revision};
+use super::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
 use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::{History, record_indexes};
 use super::plan::STOPPED_POLL_INTERVAL;
 use super::{blame, checks};
+use crate::rollout_phase::to_revision;
 
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);

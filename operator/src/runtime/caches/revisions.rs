@@ -46,11 +46,6 @@ impl Revisions {
             Some(_) | None => DeclarationChange::Declaration,
         }
     }
-
-    /// Like `record`, but returns only whether anything changed, in which case dependent objects need a reconcile.
-    pub fn record_and_check_changed(&self, config_namespace: &ConfigNamespace) -> bool {
-        self.record(config_namespace) != DeclarationChange::None
-    }
 }
 
 #[cfg(test)]
@@ -66,7 +61,7 @@ mod tests {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
                 "metadata": {"name": "payments", "uid": "uid-1"},
                 "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}, "status": status});
-            revisions.record_and_check_changed(&serde_json::from_value(object).expect("a namespace"))
+            revisions.record(&serde_json::from_value(object).expect("a namespace")) != DeclarationChange::None
         };
         assert!(has_changed(json!({})));
         assert!(has_changed(json!({"clusterId": "one", "revision": 7})));

@@ -109,7 +109,7 @@ impl ChangeStream<'_> {
 
     /// Reconciles every object that a change from before the stream opened may have affected.
     fn trigger_all(&self) {
-        let stores = &self.context.known;
+        let stores = self.context.stores();
         let namespaces = stores.namespaces.state_filter(|object| self.is_in_cluster(object));
         self.triggers.trigger_namespaces(&namespaces);
         self.trigger_config_sets(&namespaces);
@@ -125,7 +125,7 @@ impl ChangeStream<'_> {
 
     /// Triggers the `ConfigSet`s of `namespaces`, which then check for drift.
     fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
-        for set in self.context.known.sets.state() {
+        for set in self.context.stores().sets.state() {
             let mut namespaces = namespaces.iter();
             if namespaces.any(|object| set.is_for(object.metadata.namespace.as_ref(), &object.name_any())) {
                 let _ = self.triggers.sets.unbounded_send(ObjectRef::from_obj(set.as_ref()));
@@ -140,10 +140,10 @@ impl ChangeStream<'_> {
                     .paths_with_changed_value("")
                     .any(|path| path.as_str() == object.spec.path)
         };
-        self.trigger_config_sets(&self.context.known.namespaces.state_filter(has_new_values));
+        self.trigger_config_sets(&self.context.stores().namespaces.state_filter(has_new_values));
         let is_affected = |object: &ConfigNamespace| self.is_in_cluster(object) && changes.affects_namespace(object);
         self.triggers
-            .trigger_namespaces(&self.context.known.namespaces.state_filter(is_affected));
+            .trigger_namespaces(&self.context.stores().namespaces.state_filter(is_affected));
         // A request is outdated once its key has a new value, and its status must show that to reviewers.
         let is_affected = |request: &RequestSummary| {
             let has_changed = changes.affects_request(request.metadata.uid.as_deref());
@@ -157,10 +157,13 @@ impl ChangeStream<'_> {
                     changes.affects_rules(path) || changes.affects_value(&request.spec.key, path)
                 })
         };
-        for request in self.context.known.requests.state_filter(is_affected) {
+        for request in self.context.stores().requests.state_filter(is_affected) {
             if self.request_matches(&request, |path| changes.affects_rules(path)) {
                 // A review that was rejected under the old rules may be accepted now.
-                self.context.answers.by_uid.forget(&request.uid().unwrap_or_default());
+                self.context
+                    .result_cache()
+                    .by_uid
+                    .forget(&request.uid().unwrap_or_default());
             }
             let _ = self
                 .triggers
@@ -172,7 +175,7 @@ impl ChangeStream<'_> {
     /// Whether `request` targets a namespace of this cluster whose path satisfies `matches`.
     fn request_matches(&self, request: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
         let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
-        let object = self.context.known.namespaces.get(&name);
+        let object = self.context.stores().namespaces.get(&name);
         object.is_some_and(|object| self.is_in_cluster(&object) && matches(&object.spec.path))
     }
 
@@ -188,7 +191,7 @@ impl ChangeStream<'_> {
         };
         let is_target =
             |object: &ConfigNamespace| self.is_in_cluster(object) && object.spec.path == change.namespace.as_str();
-        let namespace = self.context.known.namespaces.find(is_target);
+        let namespace = self.context.stores().namespaces.find(is_target);
         if let Some(namespace) = &namespace {
             self.context.publish_event(namespace.as_ref(), event).await;
         }

@@ -19,7 +19,8 @@ use crate::runtime::context::Context;
 pub(super) async fn observe(
     cluster: &mut ConfmanCluster,
     set: Option<&StatefulSet>,
-    (authority, nodes): (Option<&Secret>, Option<&Secret>),
+    authority: Option<&Secret>,
+    nodes: Option<&Secret>,
     context: &Context,
 ) -> Result<(ServingCertificate, Option<(Tls, ServingCertificate)>), Error> {
     let names = ClusterNames::for_cluster(cluster);

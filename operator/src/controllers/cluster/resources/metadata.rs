@@ -12,6 +12,8 @@ use crate::names::ClusterNames;
 /// A map of labels or annotations.
 pub(crate) type Labels = BTreeMap<String, String>;
 
+pub(crate) const STATEFUL_SET_KIND: &str = "StatefulSet";
+
 pub(super) fn metadata_with_name(name: &str) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),

@@ -19,7 +19,6 @@ use crate::controllers::cluster::model::ResourceInputs;
 use crate::error::Error;
 use crate::names::ClusterNames;
 
-pub(crate) const KIND: &str = "StatefulSet";
 /// AKS gives workload identity only to pods with this label.
 const AZURE_WORKLOAD_IDENTITY: &str = "azure.workload.identity/use";
 /// The key of a volume's size in resource requests and capacities.

@@ -6,9 +6,9 @@ use kube::ResourceExt as _;
 use kube::api::{DynamicObject, TypeMeta};
 use serde_json::json;
 
-use super::metadata::{metadata_with_name, with_common_metadata};
+use super::is_kind;
+use super::metadata::{STATEFUL_SET_KIND, metadata_with_name, with_common_metadata};
 use super::secrets::SERVING_ENTRIES;
-use super::{is_kind, statefulset};
 use crate::controllers::cluster::model::{Observed, ServingCertificate};
 use crate::names::ClusterNames;
 use crate::node_client::clients::CA_ENTRY;
@@ -138,7 +138,7 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
 pub(crate) fn adjust_for_certificate(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     if !observed.serving_certificate.is_usable() {
-        objects.retain(|object| !is_kind(object, statefulset::KIND) && object.name_any() != names.server_ca());
+        objects.retain(|object| !is_kind(object, STATEFUL_SET_KIND) && object.name_any() != names.server_ca());
     }
     if observed.serving_certificate == ServingCertificate::NoCertManager {
         objects.retain(|object| !is_kind(object, CERTIFICATE_KIND));

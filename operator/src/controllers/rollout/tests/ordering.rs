@@ -6,7 +6,8 @@ use confman_crds::WorkloadKind::{Deployment, StatefulSet};
 use super::simulation::{BAKE, DEADLINE, OWN_PATH, PARENT_PATH, SECRET_KEY, SOAK, World};
 use super::workloads::{BAD, BAD_IN_MAIN, LATE, SLOW};
 use super::{WRITE_LIMITS, stage, world};
-use crate::controllers::rollout::facts::{Step, Workload, to_revision};
+use crate::controllers::rollout::facts::{Step, Workload};
+use crate::rollout_phase::to_revision;
 
 #[test]
 fn each_workload_restarts_once_in_stage_order() {

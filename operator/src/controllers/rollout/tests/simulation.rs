@@ -15,11 +15,11 @@ use super::workloads::{BAD, ERRORS, FakeWorkload, HANGS, Values, at};
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::contents::required_snapshots;
-use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload, to_revision};
+use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload};
 use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
 use crate::controllers::rollout::{blame, watch};
-use crate::rollout_phase::last_good_revision;
+use crate::rollout_phase::{last_good_revision, to_revision};
 use crate::runtime::prometheus::Query;
 
 pub(super) const OWN_PATH: &str = "/teams/shop";
