@@ -11,6 +11,7 @@ pub mod budget;
 pub mod caller;
 pub mod certificates;
 pub mod claims;
+pub mod command;
 pub mod credential;
 mod fetch;
 pub mod issuers;
@@ -23,5 +24,3 @@ pub mod throttle;
 mod verified;
 
 pub use crate::compat::auth::*;
-#[doc(hidden)]
-pub use confman_api::key_form;

@@ -2,38 +2,45 @@
 
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
-pub(crate) mod auth { pub use crate::auth::{caller as known, source as directory}; }
+pub(crate) mod auth { pub use crate::auth::{caller as known, source as directory}; pub use confman_api::key_form; }
 pub(crate) mod auth_access { pub use crate::auth::access::is_allowed as may; }
 pub(crate) mod auth_certificates { pub use crate::auth::certificates::{CertificateChain as Chain, ClientCa as PeopleCa, ClientCertificateError as CertificateProblem, OptionalClientCertVerifier as OptionalCertificate}; }
 pub(crate) mod auth_claims { pub use crate::auth::claims::{VerifiedLogin as Holder, validate_claims as holder}; }
+pub(crate) mod auth_credential { pub use crate::auth::command::CredentialError; }
 pub(crate) mod auth_source { pub use crate::auth::source::{AuthSource as Directory, StateAuthSource as StateDirectory}; }
 pub(crate) mod auth_caller { pub use crate::auth::caller::AuthenticatedCaller as Known; }
 pub(crate) mod auth_service_accounts { pub use crate::auth::service_accounts::{ServiceAccountIssuer as ServiceAccounts, add_mounted_issuer as trust}; }
 pub(crate) mod auth_throttle { pub use crate::auth::throttle::LoginAttempt as Try; }
+pub(crate) mod cli_args { pub use crate::telemetry::logs::LogFormat; }
 pub(crate) mod cli_audit { pub use crate::cli::audit::{VerifiedExport as Verified, VerifyError as Finding}; }
 pub(crate) mod cli_dev { pub use crate::cli::dev::DevUsers as People; }
 pub(crate) mod cli_run { pub use crate::cli::run::FatalError as Fault; }
 pub(crate) mod egress { pub use crate::egress::NODE_USER_AGENT as AGENT; }
-pub(crate) mod http { pub use crate::http::{concurrency as work, context as call, path_target as named}; }
+pub(crate) mod http { pub use confman_api::target; pub use crate::{net::linger, telemetry::trace}; pub use crate::http::{extract::{body, concurrency as work, context as call, cursor, path_target as named}, middleware::login, response::{negotiate, render, reply}, router as entrance, routes::*}; }
 pub(crate) mod http_extract { pub use crate::http::extract::{concurrency as work, context as call, path_target as named}; }
-pub(crate) mod http_extract_context { pub use crate::http::extract::context::{RequestContext as Call, reject_parameters as refuse_parameters}; }
-pub(crate) mod http_extract_cursor { pub use crate::http::extract::cursor::invalid_cursor as foreign; }
+pub(crate) mod http_extract_context { pub use crate::http::extract::context::{RequestContext as Call, reject_parameters as refuse_parameters}; pub use crate::net::remote::{PeerCertificates, RemoteAddress}; }
+pub(crate) mod http_extract_cursor { pub use crate::http::extract::cursor::invalid_cursor as foreign; pub use confman_api::cursor as form; }
 pub(crate) mod http_extract_path_target { pub use crate::http::extract::path_target::{PathTarget as Target, ResolvedTarget as Named}; }
 pub(crate) mod http_extract_concurrency { pub use crate::http::extract::concurrency::{ConcurrencyLimiter as Places, RequestSlot as Work}; }
+pub(crate) mod http_response { pub mod render { pub use confman_formats::write::{Entry, RenderError, properties}; pub mod dotenv { pub use confman_formats::write::dotenv::name_of; use confman_formats::write::dotenv;
+    pub fn render<'e>(entries: impl IntoIterator<Item = super::Entry<'e>>) -> Result<String, super::RenderError> { dotenv::render(entries, dotenv::Dialect::Sh).complete() } } } }
 pub(crate) mod http_response_negotiate { pub use crate::http::response::negotiate::{check_representable as refuse_unsuited, is_not_modified as is_known}; }
 pub(crate) mod http_response_reply { pub use crate::http::response::reply::{set_deprecated as mark_deprecated, set_etag as mark_tag, set_freshness_headers as mark_seen, set_no_store as mark_secret, set_rotation_due as mark_rotation_due, set_value_headers as mark_value, unexpected_outcome as unexpected}; }
 pub(crate) mod http_routes_health { pub use crate::http::routes::health::openapi as description; }
 pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{act_on_request as act, cluster_status as cluster_standing}; }
 pub(crate) mod http_routes_projection { pub use crate::http::routes::projection::namespace_status as standing; }
 pub(crate) mod http_routes_schemas { pub use crate::http::routes::schemas::set_revision_etag as mark; }
-pub(crate) mod http_routes_write { pub use crate::http::routes::write::{AcceptedWrite as Accepted, IncomingWrite as Incoming, authorize as check, authorize_read as fresh, empty_response as empty, json_response as answer, pending_response as pending, written_view as written}; }
+pub(crate) mod http_routes_write { pub use crate::http::routes::write::{AcceptedWrite as Accepted, IncomingWrite as Incoming, empty_response as empty, json_response as answer, pending_response as pending, written_view as written}; use {confman_api::problem::Problem, confman_core::{access::Action, ids::NamespacePath}, crate::http::routes::write};
+    pub fn check(namespaces: &crate::auth::access::Namespaces, caller: &crate::auth::caller::AuthenticatedCaller, (action, namespace): (Action, &NamespacePath)) -> Result<(), Problem> { write::authorize(namespaces, caller, action, namespace) }
+    pub async fn fresh(app: &crate::http::App, ctx: &crate::http::extract::context::RequestContext, (action, namespace): (Action, &NamespacePath)) -> Result<crate::raft::read::ReadPoint, Problem> { write::authorize_read(app, ctx, action, namespace).await } }
 pub(crate) mod net_linger { pub use crate::net::linger::{UnreadBody as Rest, track_unread_body as lend}; }
 pub(crate) mod net_serve { pub use crate::net::serve::FlowControlWindows as Windows; }
 pub(crate) mod net_serve_connections { pub use crate::net::serve::connections::ParkGuard as Parked; }
 pub(crate) mod net_tls { pub use crate::net::tls::{CertificateRole as Holder, Reloadable as Live, TlsDirectory as TlsFolder, handshake_failure_reason as refusal}; }
-pub(crate) mod raft { pub use crate::raft::{RaftTiming as Pace, leader_transfer as handover, log_integrity as memory, peer_auth as senders}; }
+pub(crate) mod raft { pub use crate::raft::{RaftTiming as Pace, leader_transfer as handover, log_integrity as memory, peer_auth as senders}; pub use {confman_replication::settings, crate::validate}; }
+pub(crate) mod raft_bootstrap { pub use crate::http::extract::context::propose_problem; }
 pub(crate) mod raft_call_error { pub use crate::raft::call_error::PeerCallError as CallError; }
-pub(crate) mod raft_clock_skew { pub use crate::raft::clock_skew::CheckedClock as Clock; }
+pub(crate) mod raft_clock_skew { pub use crate::raft::clock_skew::CheckedClock as Clock; pub use crate::time::now; }
 pub(crate) mod raft_comparison { pub use crate::raft::comparison::ConsistencyChecker as Comparer; }
 pub(crate) mod raft_disk_space { pub use crate::raft::disk_space::DiskSpace as Room; }
 pub(crate) mod raft_leader_transfer { pub use crate::raft::leader_transfer::{transfer_leadership as hand_over, transfer_leadership_to as hand_over_to}; }
@@ -41,12 +48,13 @@ pub(crate) mod raft_membership { pub use crate::raft::membership::{MembershipMan
 pub(crate) mod raft_log_integrity { pub use crate::raft::log_integrity::{LogLossError as Forgotten, PersistedRaftState as OwnMemory, VoteGate as Ballot}; }
 pub(crate) mod raft_network { pub use crate::raft::network::PeerNetwork as Peer; }
 pub(crate) mod raft_peers { pub use crate::raft::peers::{PeerHealth as Health, PeerRpcClient as Client}; }
-pub(crate) mod raft_propose { pub use crate::raft::propose::{LeaderChecks as Checks, WriteOrigin as Origin, WriteResult as Answered}; }
+pub(crate) mod raft_propose { pub use crate::raft::propose::{LeaderChecks as Checks, WriteOrigin as Origin}; pub use {confman_replication::write::WriteResult as Answered, crate::telemetry::metrics::command_name}; }
 pub(crate) mod raft_read { pub use crate::raft::read::ReadPoint as Seen; }
 pub(crate) mod raft_peer_auth { pub use crate::raft::peer_auth::PeerAuthInterceptor as Senders; }
 pub(crate) mod raft_status { pub use crate::raft::status::{is_lagging_on_stalled_disk as is_left_behind_by_its_disk, not_ready_reason as not_ready}; }
-pub(crate) mod raft_validate { pub use crate::raft::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text}; }
+pub(crate) mod raft_upgrade { pub async fn run((state, reporter, proposer): (confman_store::StateReader, crate::raft::report::Reporter, crate::raft::propose::Proposer), rollback_window: std::time::Duration, leading: tokio::sync::watch::Receiver<bool>, stop: tokio_util::sync::CancellationToken) { crate::raft::upgrade::raise_version(state, reporter, proposer, rollback_window, leading, stop).await; } }
 pub(crate) mod raft_wire { pub use crate::raft::wire::LocalPeer as Speaker; }
+pub(crate) mod root { pub use confman_schema as schema; pub use crate::{cli::{args, audit, dev, healthcheck, keys, recover, run}, net::{serve, tls}, raft::{clock_skew as clock, disk_space as room, propose, read}, tasks::{backup, rotation, watch, webhooks}, telemetry::{applies, logs, metrics, spans}, validate as judge}; }
 pub(crate) mod secrets { pub use crate::secrets::KeyPath as Place; }
 pub(crate) mod tasks_backup { pub use crate::tasks::backup::{TakeBackupError as TakeError, list_all as all}; }
 pub(crate) mod tasks_backup_fetch { pub use crate::tasks::backup::fetch::{BackupSelector as Wanted, FetchedBackup as Fetched}; }
@@ -60,6 +68,7 @@ pub(crate) mod tasks_webhooks_send { pub use crate::tasks::webhooks::send::{ATTE
 pub(crate) mod telemetry_applies { pub use crate::telemetry::applies::ApplyTimings as Applies; }
 pub(crate) mod telemetry_metrics { pub use crate::telemetry::metrics::MetricDescription as Row; }
 pub(crate) mod telemetry_spans { pub use crate::telemetry::spans::TraceIds as Ids; }
+pub(crate) mod validate { pub use crate::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text}; }
 
 mod methods {
     use confman_api::limits::Limit;
@@ -84,7 +93,8 @@ mod methods {
     use crate::auth::throttle::{LoginAttempt, Throttle};
     use crate::cli::dev::DevUsers;
     use crate::egress::EgressProxy;
-    use crate::http::extract::context::RequestContext;
+    use crate::http::extract::concurrency::{ConcurrencyLimiter, RequestSlot};
+    use crate::http::extract::context::{Caller, RequestContext, propose_problem};
     use crate::http::routes::write::IncomingWrite;
     use crate::net::serve::connections::Connection;
     use crate::raft::bootstrap::Bootstrap;
@@ -94,15 +104,16 @@ mod methods {
     use crate::raft::freshness::Freshness;
     use crate::raft::membership::{MembershipError, MembershipManager, MembershipOutcome};
     use crate::raft::peers::{PeerHealth, Peers};
-    use crate::raft::propose::Proposer;
+    use crate::raft::propose::{LeaderChecks, Proposer, WriteOrigin};
     use crate::raft::read::{ReadError, ReadPoint, Reader};
     use crate::raft::report::Reporter;
-    use crate::raft::validate::{SchemaImpact, ValidationError, Validator};
+    use crate::validate::{SchemaImpact, ValidationError, Validator, compile_with_references};
     use crate::raft::wire::{LocalPeer, MemberReport, MembershipAsk};
     use crate::secrets::{KeyPath, SecretError, Secrets, Voters};
+    use crate::tasks::backup::{BackupOptions, Backups};
     use crate::tasks::rotation::Rotation;
     use crate::tasks::watch::{Change, Feed, Listener, WatchLimitExceeded, WatchLimits, WatchPermit};
-    use crate::tasks::webhooks::send::Sender;
+    use crate::tasks::webhooks::{self, WebhookDispatcher, payload::EventFacts, scheduler::DeliveryScheduler, send::Sender};
     use crate::telemetry::metrics::Metrics;
     use crate::telemetry::spans::{Span, TraceIds};
     use crate::telemetry::trace::Trace;
@@ -116,9 +127,14 @@ mod methods {
     use tokio_util::sync::CancellationToken;
 
     impl Authenticator {
+        pub fn new(file_keys: crate::auth::api_keys::ApiKeys, source: Arc<dyn crate::auth::source::AuthSource>, login_failures: u32) -> Self { Self::with_proxy(file_keys, source, login_failures, None) }
         pub fn people(&self) -> Arc<ClientCa> { self.client_ca() }
     }
+    impl Backups {
+        pub fn new(options: BackupOptions, (source, state): (confman_store::backup::BackupSource, StateReader), node_id: u64, metrics: Metrics) -> Self { Self::for_volume(options, source, state, node_id, metrics) }
+    }
     impl Bootstrap {
+        pub async fn initialise(&self, body: confman_api::internal::InitialiseRequest, origin: WriteOrigin) -> Result<WriteResult, Problem> { self.create_cluster(body, origin).await?.map_err(|error| propose_problem(&error)) }
         pub async fn remember_cluster(self, stop: CancellationToken) { self.persist_cluster_id(stop).await; }
     }
     impl Change {
@@ -131,6 +147,9 @@ mod methods {
         pub fn is_late(&self) -> bool { self.is_over_limit() }
         pub fn leave_place(&self) { self.release_slot(); }
     }
+    impl DeliveryScheduler {
+        pub fn busy(&self) -> usize { self.in_flight.len() }
+    }
     impl DevUsers {
         pub fn of(dir: &Path) -> anyhow::Result<Self> { Self::load(dir) }
     }
@@ -139,6 +158,9 @@ mod methods {
         pub fn is_short(&self) -> bool { self.is_low() }
         pub fn here_is_short(&self) -> bool { self.is_low_locally() }
         pub async fn ask_others(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) { self.poll_voters(reporter, leading, stop).await; }
+    }
+    impl EventFacts {
+        pub fn body(&self, format: confman_core::webhook::WebhookFormat) -> Vec<u8> { self.body_with_link(format, None) }
     }
     impl Feed {
         pub fn take_place(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> { self.try_acquire_permit(principal) }
@@ -151,6 +173,7 @@ mod methods {
         #[must_use] pub fn only_once( self) -> Self { self.without_idempotency() }
     }
     impl Issuers {
+        pub fn new(settings: &[confman_core::identity::Issuer], before: &Self) -> Self { Self::with_discovery(settings, None, before) }
         pub fn through(proxy: Option<EgressProxy>) -> Self { Self::with_proxy(proxy) }
         pub fn remembered(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> { self.cached_login(text, now) }
     }
@@ -179,6 +202,7 @@ mod methods {
         pub fn kept_by(&self, id: NodeId) -> u64 { self.acked_index(id) }
     }
     impl Proposer {
+        pub fn new(raft: crate::raft::Raft, forwarder: crate::raft::forward::Forwarder, checks: LeaderChecks, (metrics, applies): (Metrics, crate::telemetry::applies::ApplyTimings)) -> Self { Self::start(raft, forwarder, checks, metrics, applies) }
         pub async fn propose_here(&self, command: Command) -> Result<WriteResult, ProposeError> { self.propose_as_leader(command).await }
     }
     impl ReadPoint {
@@ -192,9 +216,13 @@ mod methods {
         pub fn kept(&self, state: &StateReader) -> BTreeMap<NodeId, u64> { self.acked_indexes(state) }
     }
     impl RequestContext {
+        pub fn new(route: &'static confman_api::routes::Route, caller: Caller, (trace, slot): (Trace, Option<RequestSlot>), head: http::request::Parts) -> Result<Self, Problem> { Self::from_head(route, caller, trace, slot, head) }
         pub async fn pausing<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> { self.without_slot(wait).await }
         pub async fn waiting<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> { self.long_wait(wait).await }
         pub fn leave_connection_place(&self) -> bool { self.release_connection_slot() }
+    }
+    impl RequestSlot {
+        pub fn begin(limiter: &Arc<ConcurrencyLimiter>, address: std::net::IpAddr) -> Result<Self, Problem> { Self::begin_within(crate::shares::Quota::Fair, limiter, address) }
     }
     impl Rotation {
         pub async fn look(&self, at: Timestamp) -> Result<(), confman_store::ReadError> { self.scan(at).await }
@@ -222,6 +250,7 @@ mod methods {
         pub fn answer(&self, headers: &mut HeaderMap) { self.add_response_headers(headers); }
     }
     impl Validator {
+        pub fn compile(&self, text: &str) -> Result<Arc<confman_schema::CompiledSchema>, Rejection> { self.state.read(|view| compile_with_references(&self.schemas, view, text)).map_err(|error| Rejection::InvalidField { field: "schema".to_owned(), detail: error.to_string() })? }
         #[must_use] pub fn hurried(&self) -> Self { self.inline() }
         pub fn check_understood(&self, command: &Command) -> Result<(), Rejection> { self.check_cluster_version(command) }
         pub fn deprecating(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> { self.deprecation_schemas(namespace) }
@@ -229,5 +258,8 @@ mod methods {
     }
     impl WatchLimits {
         pub fn of(self, exceeded: WatchLimitExceeded) -> Limit { self.limit_for(exceeded) }
+    }
+    impl WebhookDispatcher {
+        pub fn new(options: webhooks::Options, outbox: webhooks::outbox::Outbox, metrics: Metrics) -> Result<Self, crate::net::tls::TlsError> { Self::with_proxy(options, None, outbox, metrics) }
     }
 }

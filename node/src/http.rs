@@ -31,6 +31,7 @@ use self::extract::context::{RequestContext, read_problem, storage_problem};
 use self::response::view_cache::ViewCache;
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
+pub use crate::compat::http::*;
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
 use crate::raft::disk_space::DiskSpace;
@@ -38,29 +39,16 @@ use crate::raft::membership::MembershipManager;
 use crate::raft::propose::Proposer;
 use crate::raft::read::{ReadPoint, Reader};
 use crate::raft::report::Reporter;
-use crate::raft::validate::Validator;
 use crate::secrets::{KeyPath, Secrets};
 use crate::shares::Shares;
 use crate::tasks::backup::Backups;
 use crate::tasks::rotation::Rotation;
 use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
+use crate::validate::Validator;
 
-// Module paths released in 0.1.0.
-pub use crate::compat::http::*;
-#[doc(hidden)]
-pub use {
-    self::extract::{body, concurrency, context, cursor, path_target},
-    self::middleware::login,
-    self::response::{negotiate, render, reply},
-    self::router as entrance,
-    self::routes::*,
-    crate::net::linger,
-    crate::telemetry::trace,
-    confman_api::target,
-};
-
-/// The node's components and limits, shared by all handlers.
+/// The node's components and limits, shared by all handlers. Hidden fields keep their released names; use their
+/// accessors.
 pub struct App {
     /// The read path.
     pub reader: Reader,
@@ -72,7 +60,7 @@ pub struct App {
     pub bootstrap: Bootstrap,
     /// The Raft handle; only for reading its status.
     pub raft: Raft,
-    /// The validator, which provides schemas and encryption keys.
+    #[doc(hidden)]
     pub judge: Validator,
     /// Collects status reports from the cluster's members.
     pub reporter: Reporter,
@@ -80,7 +68,7 @@ pub struct App {
     pub membership: MembershipManager,
     /// Takes and lists backups.
     pub backups: Backups,
-    /// Free space on the data volume.
+    #[doc(hidden)]
     pub room: DiskSpace,
     /// Storage sizes, for metrics.
     pub stats: StoreStats,
@@ -88,15 +76,15 @@ pub struct App {
     /// Tracks values that are due for rotation.
     pub rotation: Rotation,
     pub metrics: Metrics,
-    /// Limits concurrent requests on the public port.
+    #[doc(hidden)]
     pub public_places: Arc<ConcurrencyLimiter>,
-    /// Limits concurrent requests on the internal port. Separate, so that clients cannot starve the operator.
+    #[doc(hidden)]
     pub internal_places: Arc<ConcurrencyLimiter>,
     /// The memory budget for large request bodies, in bytes, shared fairly between principals.
     pub bodies: Shares<Principal>,
     /// Rendered effective views.
     pub views: ViewCache,
-    /// Limits concurrent audit exports and verifications.
+    #[doc(hidden)]
     pub audit_walks: Arc<Semaphore>,
     /// Limits concurrent parsing of configuration files.
     pub parses: Arc<Semaphore>,
@@ -109,6 +97,31 @@ pub struct App {
 }
 
 impl App {
+    /// The validator, which provides schemas and encryption keys.
+    pub fn validator(&self) -> &Validator {
+        &self.judge
+    }
+
+    /// Free space on the data volume.
+    pub fn disk_space(&self) -> &DiskSpace {
+        &self.room
+    }
+
+    /// Limits concurrent requests on the public port.
+    pub fn public_limiter(&self) -> &Arc<ConcurrencyLimiter> {
+        &self.public_places
+    }
+
+    /// Limits concurrent requests on the internal port. Separate, so that clients cannot starve the operator.
+    pub fn internal_limiter(&self) -> &Arc<ConcurrencyLimiter> {
+        &self.internal_places
+    }
+
+    /// Limits concurrent audit exports and verifications.
+    pub fn audit_permits(&self) -> &Arc<Semaphore> {
+        &self.audit_walks
+    }
+
     /// Waits until the local state meets the request's `consistency` and `maxAge`.
     ///
     /// Only authorized callers may wait for a future index. If `may_read` fails even on the latest committed state,
@@ -161,7 +174,7 @@ impl App {
     /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, so that they never block a
     /// read.
     pub(crate) fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
-        self.judge.deprecation_schemas(namespace).unwrap_or_else(|error| {
+        self.validator().deprecation_schemas(namespace).unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
             SchemaSet::default()
         })
@@ -169,7 +182,7 @@ impl App {
 
     /// Returns every schema that currently applies to a namespace.
     pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
-        self.judge.schemas(namespace).map_err(|error| {
+        self.validator().schemas(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
             Problem::new(
                 ProblemType::Internal,
@@ -180,7 +193,7 @@ impl App {
 
     /// Returns `version` with its value decrypted.
     pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
-        if let Some(value) = decrypt_value(self.judge.secrets(), &version)? {
+        if let Some(value) = decrypt_value(self.validator().secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
         }
         Ok(version)

@@ -3,8 +3,8 @@
 //! [`raft::propose`] is the only write path and [`raft::read`] the only read path. The governance rules are in
 //! `confman-core`, storage is in `confman-store`, and the HTTP contract is in `confman-api`.
 //!
-//! Each module imports only those after it: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], then [`auth`],
-//! [`secrets`] and [`net`], then [`telemetry`], [`egress`], [`budget`], [`shares`] and [`time`].
+//! Each module imports only those after it: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], [`validate`], then
+//! [`auth`], [`secrets`] and [`net`], then [`telemetry`], [`egress`], [`budget`], [`shares`] and [`time`].
 
 #![allow(
     clippy::result_large_err,
@@ -28,14 +28,6 @@ pub mod shares;
 pub mod tasks;
 pub mod telemetry;
 pub mod time;
+pub mod validate;
 
-// Module paths released in 0.1.0.
-#[doc(hidden)]
-pub use {
-    cli::{args, audit, dev, healthcheck, keys, recover, run},
-    confman_schema as schema,
-    net::{serve, tls},
-    raft::{clock_skew as clock, disk_space as room, propose, read, validate as judge},
-    tasks::{backup, rotation, watch, webhooks},
-    telemetry::{applies, logs, metrics, spans},
-};
+pub use crate::compat::root::*;

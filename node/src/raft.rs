@@ -1,8 +1,8 @@
 //! The node's Raft layer, built on openraft.
 //!
-//! `propose` is the write path: it validates a command (`validate`) and appends it on the leader, or sends it there
-//! (`forward`). `read` is the read path. `network` and `server` carry Raft's RPCs between peers. The other modules
-//! manage the cluster: bootstrap, membership, leadership transfer, snapshots, upgrades and safety checks.
+//! `propose` is the write path: it validates a command and appends it on the leader, or sends it there (`forward`,
+//! `forward_handler`). `read` is the read path. `network` and `server` carry Raft's RPCs between peers. The other
+//! modules manage the cluster: bootstrap, membership, leadership transfer, snapshots, upgrades and safety checks.
 
 pub mod bootstrap;
 pub mod call_error;
@@ -11,6 +11,7 @@ pub mod clock_skew;
 pub mod comparison;
 pub mod disk_space;
 pub mod forward;
+mod forward_handler;
 pub mod freshness;
 pub mod leader_transfer;
 pub mod leadership;
@@ -26,12 +27,9 @@ pub mod server;
 pub mod snapshots;
 pub mod status;
 pub mod upgrade;
-pub mod validate;
 pub mod wire;
 
 pub use crate::compat::raft::*;
-#[doc(hidden)]
-pub use confman_replication::settings;
 pub use confman_replication::settings::{RaftTiming, SettingsError, config};
 use confman_store::{StateMachine, TypeConfig};
 

@@ -6,6 +6,7 @@
 
 mod reload;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::schema::KeyRules;
 use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
@@ -157,6 +159,33 @@ impl Secrets {
 
     fn keys(&self) -> Result<Arc<EncryptionKeySet>, SecretError> {
         self.keys.load_full().ok_or(SecretError::NoKey)
+    }
+
+    /// Encrypts `value` if its key is `encrypted`, or gives it a keyed digest if the key is only `sensitive`.
+    pub(crate) fn protect(
+        &self,
+        path: KeyPath<'_>,
+        value: &mut ConfigValue,
+        rules: &KeyRules,
+    ) -> Result<(), SecretError> {
+        if rules.encrypted {
+            *value = self.encrypt(path, value.clone())?;
+        } else if rules.sensitive {
+            *value = self.key_digest(value.clone())?;
+        }
+        Ok(())
+    }
+
+    /// Decrypts `value`, or returns it unchanged if it is not encrypted or cannot be decrypted.
+    pub(crate) fn reveal<'v>(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: &'v ConfigValue,
+    ) -> Cow<'v, ConfigValue> {
+        let path = KeyPath { namespace, key };
+        let plaintext = value.is_sealed().then(|| self.decrypt(path, value));
+        plaintext.and_then(Result::ok).map_or(Cow::Borrowed(value), Cow::Owned)
     }
 
     /// Encrypts `value` with the current key. Secret references and already encrypted values are returned unchanged.

@@ -10,9 +10,9 @@ use confman_core::namespace::{Governance, NamespaceSettings, SchemaBinding, Work
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, PutNamespace};
 use confman_core::value::ConfigValue;
-use confman_node::raft::validate::Validator;
 use confman_node::secrets::Secrets;
 use confman_node::time::now;
+use confman_node::validate::Validator;
 use confman_store::types::{CommittedLeaderId, Entry, LogId};
 use confman_store::{EncodedProposal, StateMachine, StateReader};
 use openraft::EntryPayload;

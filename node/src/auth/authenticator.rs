@@ -89,12 +89,7 @@ enum StoredKey {
 }
 
 impl Authenticator {
-    /// Creates an authenticator. `login_failures` is the burst of failed logins allowed per address.
-    pub fn new(file_keys: ApiKeys, source: Arc<dyn AuthSource>, login_failures: u32) -> Self {
-        Self::with_proxy(file_keys, source, login_failures, None)
-    }
-
-    /// Like [`Self::new`], but fetches issuer keys through `proxy`.
+    /// `login_failures` is the burst of failed logins allowed per address. Issuer keys are fetched through `proxy`.
     pub fn with_proxy(
         file_keys: ApiKeys,
         source: Arc<dyn AuthSource>,

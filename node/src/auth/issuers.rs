@@ -72,11 +72,7 @@ impl Issuers {
     }
 
     /// Builds the issuers in `settings`. Those that are unchanged from `before` keep their cached keys.
-    pub fn new(settings: &[Issuer], before: &Self) -> Self {
-        Self::with_discovery(settings, None, before)
-    }
-
-    /// Like [`Self::new`], but `discoverable` also uses OIDC discovery when a token names a key that is not inline.
+    /// `discoverable` also uses OIDC discovery when a token names a key that is not inline.
     pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, before: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
             let allow_discovery = discoverable == Some(issuer);
@@ -116,11 +112,11 @@ impl Issuers {
             .iter()
             .find(|trusted| Some(trusted.settings.url.as_str()) == url);
         let issuer = issuer.ok_or(TokenError::UnknownIssuer)?;
-        match issuer.verify((text, token), now) {
+        match issuer.verify(text, token, now) {
             Err(TokenError::KeysUnavailable { .. } | TokenError::Jws(JwsError::UnknownKey)) => {
                 // Ignore a timeout: verify with whichever keys are cached by then.
                 let _ = tokio::time::timeout(issuer.policy.wait_timeout, issuer.refresh(Duration::ZERO)).await;
-                issuer.verify((text, token), now)
+                issuer.verify(text, token, now)
             }
             result => result,
         }
@@ -197,7 +193,7 @@ impl TrustedIssuer {
     }
 
     /// Verifies a token's signature and claims, and caches the result.
-    fn verify(&self, (text, token): (&str, &Token<'_>), now: Timestamp) -> Result<VerifiedLogin, TokenError> {
+    fn verify(&self, text: &str, token: &Token<'_>, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
         let usable = self.usable_keys()?;
         let claims = token.verify(&self.settings.algorithms, &usable.keys)?;
         let verified_login = claims::validate_claims(claims, &self.settings, now)?;

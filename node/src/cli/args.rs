@@ -12,12 +12,12 @@ use confman_core::ids::{ClusterId, NamespacePath, Timestamp};
 use confman_core::webhook::Network;
 
 use crate::auth::service_accounts::KeyDiscovery;
+pub use crate::compat::cli_args::*;
 use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::webhooks;
 use crate::tasks::webhooks::address::AddressRules;
-#[doc(hidden)]
-pub use crate::telemetry::logs::LogFormat;
+use crate::telemetry::logs;
 
 /// One node of a Confman cluster.
 #[derive(Debug, Parser)]
@@ -238,7 +238,7 @@ pub struct DevArgs {
 pub struct LogArgs {
     /// Log format; `CONFMAN_LOG` sets the level. Default: text on a terminal, otherwise JSON.
     #[arg(long, env = "CONFMAN_LOG_FORMAT")]
-    pub log_format: Option<LogFormat>,
+    pub log_format: Option<logs::LogFormat>,
 }
 
 /// Options of `backups`.

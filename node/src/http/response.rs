@@ -2,6 +2,7 @@
 
 pub(crate) mod listing;
 pub mod negotiate;
-pub mod render;
 pub mod reply;
 pub mod view_cache;
+
+pub use crate::compat::http_response::*;

@@ -185,7 +185,7 @@ async fn handle(
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
-    let mut ctx = RequestContext::new(route, caller, (trace, slot), head)?;
+    let mut ctx = RequestContext::from_head(route, caller, trace, slot, head)?;
     if let Some(unchanged) = poll::wait(app, &ctx, waited).await? {
         return Ok(unchanged);
     }
@@ -211,8 +211,8 @@ async fn handle(
 fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<RequestSlot>, Problem> {
     let limiter = match route.access {
         Access::Open => return Ok(None),
-        Access::Known => &app.public_places,
-        Access::Courier => &app.internal_places,
+        Access::Known => app.public_limiter(),
+        Access::Courier => app.internal_limiter(),
     };
     let (address, connection) = (RemoteAddress::of(head), head.extensions.get::<Connection>());
     let is_proxy = connection.is_some_and(|connection| connection.is_proxy(address));

@@ -43,7 +43,7 @@ const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Read buffer of an HTTP/1 connection. Headers that exceed [`limits::HEADER`] but fit in it get a problem response.
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may go without reading any of a response.
-const STALL_TIMEOUT: Duration = limits::STANDSTILL.duration();
+const STALL_TIMEOUT: Duration = limits::STALL_TIME.duration();
 /// How long a connection may stay open without a request.
 const IDLE_TIMEOUT: Duration = limits::HEADER_TIME.duration();
 /// Lifetime of a connection over the limit. Short, so that the client reconnects and may get a slot.
@@ -154,7 +154,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
             idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
         let task = tasks.spawn(async move {
-            self::handle_connection(stream, acceptor, &builder, (router, client), stop).await;
+            handle_connection(stream, acceptor, &builder, router, client, stop).await;
         });
         if is_over_limit && overflow.push(task.abort_handle()) {
             tracing::warn!(port = name, remote = %address, "connection limit reached: this connection serves only probes");
@@ -195,16 +195,17 @@ async fn handle_connection(
     stream: TcpStream,
     acceptor: Option<TlsHandshake>,
     builder: &Builder<StreamExecutor>,
-    served: (Router, ClientInfo),
+    router: Router,
+    client: ClientInfo,
     stop: CancellationToken,
 ) {
     if stream.set_nodelay(true).is_err() {
         return;
     }
     match acceptor {
-        None => serve_http(stream, builder, served, stop).await,
+        None => serve_http(stream, builder, router, client, stop).await,
         // Boxed, so that plain connections do not carry the much larger TLS future.
-        Some(acceptor) => Box::pin(serve_tls(stream, acceptor, builder, served, stop)).await,
+        Some(acceptor) => Box::pin(serve_tls(stream, acceptor, builder, router, client, stop)).await,
     }
 }
 
@@ -219,7 +220,8 @@ async fn serve_tls(
     stream: TcpStream,
     handshake: TlsHandshake,
     builder: &Builder<StreamExecutor>,
-    (router, mut client): (Router, ClientInfo),
+    router: Router,
+    mut client: ClientInfo,
     stop: CancellationToken,
 ) {
     let TlsHandshake {
@@ -230,7 +232,7 @@ async fn serve_tls(
     match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
         Ok(Ok(stream)) => {
             client.certificates = peer_certificates(stream.get_ref().1);
-            serve_http(stream, builder, (router, client), stop).await;
+            serve_http(stream, builder, router, client, stop).await;
         }
         Ok(Err(error)) => {
             metrics.record_tls_rejection(port, handshake_failure_reason(&error));
@@ -243,7 +245,8 @@ async fn serve_tls(
 async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
     builder: &Builder<StreamExecutor>,
-    (router, client): (Router, ClientInfo),
+    router: Router,
+    client: ClientInfo,
     stop: CancellationToken,
 ) {
     let (connection, idle_timeout) = (client.connection.clone(), client.idle_timeout);

@@ -27,7 +27,6 @@ use crate::raft::peers::Peers;
 use crate::raft::propose::{LeaderChecks, Proposer};
 use crate::raft::read::Reader;
 use crate::raft::report::Reporter;
-use crate::raft::validate::Validator;
 use crate::shares::Shares;
 use crate::tasks::backup::{BackupOptions, Backups};
 use crate::tasks::rotation::Rotation;
@@ -36,6 +35,7 @@ use crate::tasks::webhooks;
 use crate::tasks::webhooks::outbox::Outbox;
 use crate::telemetry::applies::ApplyTimings;
 use crate::telemetry::metrics::Metrics;
+use crate::validate::Validator;
 
 /// The parts of the store that are not handed to Raft.
 pub(super) struct StoreHandles {
@@ -54,7 +54,7 @@ pub(super) struct Components {
     pub(super) peers: Peers,
     pub(super) proposer: Proposer,
     pub(super) bootstrap: Bootstrap,
-    pub(super) ballot: VoteGate,
+    pub(super) vote_gate: VoteGate,
     pub(super) freshness: Freshness,
     pub(super) webhooks: webhooks::WebhookDispatcher,
     pub(super) app: SharedApp,
@@ -69,7 +69,8 @@ impl Components {
         options: &NodeOptions,
         volume: StoreHandles,
         raft: Raft,
-        (peers, validator): (Peers, Validator),
+        peers: Peers,
+        validator: Validator,
         addresses: Addresses,
     ) -> Result<Self, StartError> {
         let (clients, background) = (TaskGroup::default(), TaskGroup::default());
@@ -80,19 +81,14 @@ impl Components {
             .stats
             .observe_applies(Box::new(move |step| observer.observe(step)));
         let forwarder = Forwarder::new(peers.clone(), background.tracker.clone(), background.stop.clone());
-        let telemetry = (metrics.clone(), applies);
         let disk_space = DiskSpace::new(&options.data_dir, options.disk_reserve_bytes).map_err(StartError::Volume)?;
         background
             .tracker
             .spawn(disk_space.clone().watch(background.stop.clone()));
         let clock = CheckedClock::default();
-        let checks = LeaderChecks {
-            judge: validator.clone(),
-            room: disk_space.clone(),
-            clock: clock.clone(),
-            stats: volume.stats.clone(),
-        };
-        let proposer = Proposer::new(raft.clone(), forwarder, checks, telemetry);
+        let stats = volume.stats.clone();
+        let checks = LeaderChecks::new(validator.clone(), disk_space.clone(), clock.clone(), stats.clone());
+        let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), applies);
         let stop = background.stop.clone();
         let (reader, read_index_task) = Reader::new(
             raft.clone(),
@@ -102,7 +98,7 @@ impl Components {
             stop,
         );
         background.tracker.spawn(read_index_task);
-        let (stats, secrets) = (volume.stats.clone(), validator.secrets().clone());
+        let secrets = validator.secrets().clone();
         let reporter = Reporter::new(raft.clone(), peers.clone(), stats, disk_space.clone(), secrets);
         let clock_task = clock.compare(raft.clone(), reporter.clone(), background.stop.clone());
         background.tracker.spawn(clock_task);
@@ -156,7 +152,7 @@ impl Components {
             peers,
             proposer,
             bootstrap,
-            ballot: VoteGate::default(),
+            vote_gate: VoteGate::default(),
             freshness,
             webhooks,
             app,
@@ -168,14 +164,14 @@ impl Components {
 }
 
 fn backups(options: &NodeOptions, volume: &StoreHandles, metrics: &Metrics) -> Backups {
-    let source = (volume.backup.clone(), volume.reader.clone());
+    let (source, state) = (volume.backup.clone(), volume.reader.clone());
     let options = BackupOptions {
         destination: options.backup_destination.clone(),
         interval: options.backup_interval,
         keep: options.backup_keep,
         scratch: options.data_dir.clone(),
     };
-    Backups::new(options, source, volume.identity.get().node_id, metrics.clone())
+    Backups::for_volume(options, source, state, volume.identity.get().node_id, metrics.clone())
 }
 
 fn bootstrap_options(options: &NodeOptions, addresses: Addresses) -> BootstrapOptions {

@@ -84,7 +84,7 @@ impl Components {
             freshness: self.freshness.clone(),
             reporter: self.app.reporter.clone(),
             membership: self.app.membership.clone(),
-            ballot: self.ballot.clone(),
+            ballot: self.vote_gate.clone(),
             forwarded: Shares::new(self.app.bodies.total()),
             stop: self.background.stop.clone(),
         })

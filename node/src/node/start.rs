@@ -13,10 +13,10 @@ use crate::net::tls::{NodeCertificate, TlsDirectory};
 use crate::raft::channel::Connector;
 use crate::raft::log_integrity::PersistedRaftState;
 use crate::raft::peers::Peers;
-use crate::raft::validate::Validator;
 use crate::raft::wire::LocalPeer;
 use crate::raft::{self, Raft};
 use crate::secrets::Secrets;
+use crate::validate::Validator;
 
 pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let store = open_store(&options).await?;
@@ -57,20 +57,20 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         secrets.load(file);
     }
     let validator = Validator::new(volume.reader.clone(), secrets);
-    let components = Components::new(&options, volume, raft, (peers, validator), addresses)?;
+    let components = Components::new(&options, volume, raft, peers, validator, addresses)?;
     if let ApiKeySource::Folder(dir) = &options.api_keys {
         components.api_keys.load(dir).await;
     }
     components.serve(sockets, &options, tls, local_node)?;
     components.spawn_background_tasks(&options);
     if persisted.check(&known_peers).await? {
-        components.ballot.open();
+        components.vote_gate.open();
     } else {
         let checking = persisted.check_before_voting(
             components.raft.clone(),
             log.clone(),
             known_peers,
-            components.ballot.clone(),
+            components.vote_gate.clone(),
         );
         let TaskGroup { tracker, stop } = &components.background;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));

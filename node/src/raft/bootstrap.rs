@@ -19,6 +19,7 @@ use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_replication::progress::matched_index;
+use confman_replication::write::{ProposeError, WriteResult};
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use confman_store::types::NodeId;
 use confman_store::{IdentityFile, Member, StateReader};
@@ -31,13 +32,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 
 use super::Raft;
-use super::peers::Peers;
-use super::propose::{ProposeError, Proposer, WriteOrigin, WriteResult};
-use super::service::bootstrap_client::BootstrapClient;
-use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
+use super::peers::{Peers, send_hello};
+use super::propose::{Proposer, WriteOrigin};
+use super::wire::{Frame, HelloRequest, HelloResponse};
+pub use crate::compat::raft_bootstrap::*;
 
-/// Timeout of one `Hello` RPC. The operator's next request retries it.
-const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Long enough for a new cluster's first election on a busy machine.
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -110,8 +109,13 @@ impl Bootstrap {
         }
     }
 
-    /// Bootstraps the cluster. If it already exists, returns the same result as the first time.
-    pub async fn initialise(&self, mut body: InitialiseRequest, origin: WriteOrigin) -> Result<WriteResult, Problem> {
+    /// Bootstraps the cluster. If it already exists, returns the same result as the first time. The outer error
+    /// means that nothing was proposed.
+    pub(crate) async fn create_cluster(
+        &self,
+        mut body: InitialiseRequest,
+        origin: WriteOrigin,
+    ) -> Result<Result<WriteResult, ProposeError>, Problem> {
         let _guard = self.inner.init_lock.lock().await;
         let existing = self.inner.parts.state.cluster();
         self.check_cluster(&body, existing.as_deref())?;
@@ -141,7 +145,7 @@ impl Bootstrap {
                 self.initialise_raft(members).await?;
             }
         }
-        self.propose(body, initial_version, origin).await
+        Ok(self.propose(body, initial_version, origin).await)
     }
 
     fn check_cluster(&self, body: &InitialiseRequest, existing: Option<&ClusterRecord>) -> Result<(), Problem> {
@@ -265,7 +269,7 @@ impl Bootstrap {
         body: InitialiseRequest,
         initial_version: Option<u16>,
         origin: WriteOrigin,
-    ) -> Result<WriteResult, Problem> {
+    ) -> Result<WriteResult, ProposeError> {
         let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
         // If there is still no leader after the timeout, the proposal reports it.
         let _ = leader
@@ -296,8 +300,7 @@ impl Bootstrap {
             delegations,
             initial_version,
         });
-        let result = self.inner.parts.proposer.propose(command, origin).await;
-        result.map_err(|error| propose_problem(&error))
+        self.inner.parts.proposer.propose(command, origin).await
     }
 
     async fn is_initialised(&self) -> Result<bool, Problem> {
@@ -338,26 +341,6 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
     }
 }
 
-/// Sends a `Hello` RPC, which returns the ID of the node at `address`, whether it is empty, and whether it has this
-/// token.
-pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
-    let channel = peers.connector().channel(address).map_err(|error| error.to_string())?;
-    let headers = CallHeaders::new(peers.local_node(), 0);
-    let mut client = BootstrapClient::with_interceptor(channel, headers);
-    let frame = Frame::from_message(&HelloRequest {
-        token_sha256,
-        node_id: peers.local_node().node_id,
-    });
-    match tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await {
-        Ok(Ok(response)) => response
-            .into_inner()
-            .read()
-            .map_err(|status| status.message().to_owned()),
-        Ok(Err(status)) => Err(status.message().to_owned()),
-        Err(_) => Err(format!("no answer within {} ms", HELLO_TIMEOUT.as_millis())),
-    }
-}
-
 /// Returns the peer's response if it may become a founding member.
 fn check_hello(
     address: &str,
@@ -379,18 +362,6 @@ fn check_hello(
         }
         Ok(hello) => Ok(hello),
     }
-}
-
-/// Maps a failed proposal to an HTTP problem. Used by every write handler.
-pub fn propose_problem(error: &ProposeError) -> Problem {
-    let kind = match error {
-        ProposeError::NoLeader => ProblemType::NoLeader,
-        ProposeError::Overloaded => ProblemType::Overloaded,
-        ProposeError::StorageFull => ProblemType::StorageFull,
-        ProposeError::Unauthorized(_) => ProblemType::Unauthorized,
-        ProposeError::OutcomeUnknown(_) => ProblemType::OutcomeUnknown,
-    };
-    Problem::new(kind, error.to_string())
 }
 
 fn internal(error: &dyn std::error::Error) -> Problem {

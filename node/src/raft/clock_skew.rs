@@ -18,8 +18,7 @@ pub use crate::compat::raft_clock_skew::*;
 use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
 use crate::raft::{Raft, leader_transfer, leadership};
-#[doc(hidden)]
-pub use crate::time::now;
+use crate::time;
 
 /// How far a clock may be ahead of the median. Synchronised clocks differ by milliseconds.
 const MAX_SKEW: Duration = Duration::from_mins(1);
@@ -46,7 +45,7 @@ struct Inner {
 impl CheckedClock {
     /// Returns the current time. If the clock cannot be trusted, requests a new comparison and returns `None`.
     pub fn trusted_now(&self) -> Option<Timestamp> {
-        let (now, verified_at) = (now(), *self.inner.verified_at.lock());
+        let (now, verified_at) = (time::now(), *self.inner.verified_at.lock());
         let is_trusted = verified_at.is_some_and(|(wall_time, at)| ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
         if !is_trusted {
             self.inner.recheck.notify_one();
@@ -85,7 +84,7 @@ impl CheckedClock {
     /// Compares the clock with the median of all reports. If it is too far ahead, returns the nodes whose clocks are
     /// not.
     fn check_skew(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
-        let now = now();
+        let now = time::now();
         let others: BTreeMap<_, _> = others
             .filter_map(|report| Some((report.node_id, report.time()?)))
             .collect();
@@ -129,7 +128,7 @@ mod tests {
     use super::*;
 
     fn offset_now(seconds: i64) -> Timestamp {
-        Timestamp::from_millis(now().as_millis() + seconds * 1000)
+        Timestamp::from_millis(time::now().as_millis() + seconds * 1000)
     }
 
     /// Compares `clock` with peers offset by these seconds. If it is wrong, returns the correct peers, numbered from 1.

@@ -1,9 +1,7 @@
 //! Forwards writes from a follower to the leader over one gRPC stream per leader, batching many writes into each frame.
-//! `leader_stream` is the follower's side, and `serve` the leader's.
+//! `leader_stream` is the follower's side, and `raft::forward_handler` the leader's.
 
 mod leader_stream;
-pub(crate) mod request;
-pub(crate) mod serve;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,8 +16,8 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use self::request::ForwardedWrite;
 use super::peers::Peers;
+use super::wire::ForwardedWrite;
 
 /// The write timeouts, from the API's documented limits.
 pub(crate) fn timeouts() -> Timeouts {
@@ -84,11 +82,11 @@ impl Forwarder {
         }
         let mut forwarding = ForwardWait::new(timeouts());
         loop {
-            if let Ok(responder) = tokio::time::timeout(FORWARD_GRACE, &mut receiver).await {
-                return responder.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
+            if let Ok(result) = tokio::time::timeout(FORWARD_GRACE, &mut receiver).await {
+                return result.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
             }
-            if let Some(attempt) = forwarding.tick(is_replaced(), || !is_claimed.swap(true, Ordering::Relaxed)) {
-                return attempt;
+            if let Some(result) = forwarding.tick(is_replaced(), || !is_claimed.swap(true, Ordering::Relaxed)) {
+                return result;
             }
         }
     }

@@ -18,8 +18,7 @@ use openraft::storage::{RaftLogReader as _, RaftLogStorage as _, RaftStateMachin
 use tokio::time::Instant;
 
 use super::Raft;
-use super::bootstrap::send_hello;
-use super::peers::Peers;
+use super::peers::{Peers, send_hello};
 use super::wire::HelloResponse;
 pub use crate::compat::raft_log_integrity::*;
 

@@ -8,7 +8,7 @@
 //! therefore counts only in voter sets from before its removal, and any majority of those includes another member that
 //! knows of the removal.
 
-pub(super) mod error;
+mod error;
 mod reconcile;
 
 use std::collections::BTreeSet;
@@ -35,10 +35,9 @@ use tonic::Status;
 pub use self::error::{MembershipError, MembershipOutcome};
 use self::error::{from_raft_error, from_status};
 use super::Raft;
-use super::bootstrap::send_hello;
 use super::leader_transfer;
 use super::leadership::{is_member, leader};
-use super::peers::Peers;
+use super::peers::{Peers, send_hello};
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
 pub use crate::compat::raft_membership::*;
 

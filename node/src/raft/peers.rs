@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::time::Duration;
 
+use bytes::Bytes;
 use confman_store::Member;
 use confman_store::types::NodeId;
 use parking_lot::Mutex;
@@ -13,9 +15,13 @@ use tonic::transport::Channel;
 
 use super::call_error::PeerCallError;
 use super::channel::{Connector, PeerChannels};
+use super::service::bootstrap_client::BootstrapClient;
 use super::service::peer_client::PeerClient;
-use super::wire::{CallHeaders, LocalPeer, MAX_FRAME_BYTES};
+use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse, LocalPeer, MAX_FRAME_BYTES};
 pub use crate::compat::raft_peers::*;
+
+/// Timeout of one `Hello` RPC. The operator's next request retries it.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A gRPC client on one connection to one peer.
 pub type PeerRpcClient = PeerClient<InterceptedService<Channel, CallHeaders>>;
@@ -130,6 +136,26 @@ pub struct PeerHealth {
     failing: AtomicU8,
     /// Index of the last committed entry that the peer is known to have.
     acked_index: AtomicU64,
+}
+
+/// Sends a `Hello` RPC, which returns the ID of the node at `address`, whether it is empty, and whether it has this
+/// token.
+pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
+    let channel = peers.connector().channel(address).map_err(|error| error.to_string())?;
+    let headers = CallHeaders::new(peers.local_node(), 0);
+    let mut client = BootstrapClient::with_interceptor(channel, headers);
+    let frame = Frame::from_message(&HelloRequest {
+        token_sha256,
+        node_id: peers.local_node().node_id,
+    });
+    match tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await {
+        Ok(Ok(response)) => response
+            .into_inner()
+            .read()
+            .map_err(|status| status.message().to_owned()),
+        Ok(Err(status)) => Err(status.message().to_owned()),
+        Err(_) => Err(format!("no answer within {} ms", HELLO_TIMEOUT.as_millis())),
+    }
 }
 
 impl PeerHealth {

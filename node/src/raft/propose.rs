@@ -16,33 +16,31 @@ use confman_api::limits;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal};
 use confman_replication::leader::{Leader, await_change};
-pub use confman_replication::write::{ProposeError, WriteResult};
-use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt};
+pub use confman_replication::write::ProposeError;
+use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteResult};
 use confman_store::types::NodeId;
 use confman_store::{EncodedProposal, Member, StoreStats, TypeConfig};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use openraft::async_runtime::WatchReceiver as _;
 use opentelemetry::trace::SpanKind;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::sleep;
 
 use self::group_commit::GroupCommit;
 use super::clock_skew::CheckedClock;
 use super::disk_space::DiskSpace;
-use super::validate::Validator;
 use crate::auth::credential::Credential;
 pub use crate::compat::raft_propose::*;
-use crate::raft::forward::request::ForwardedWrite;
 use crate::raft::forward::{Forwarder, timeouts};
+use crate::raft::wire::ForwardedWrite;
 use crate::raft::{Raft, leadership};
 use crate::telemetry::applies::ApplyTimings;
-use crate::telemetry::metrics::Metrics;
-#[doc(hidden)]
-pub use crate::telemetry::metrics::command_name;
+use crate::telemetry::metrics::{self, Metrics};
 use crate::telemetry::spans::Span;
 use crate::telemetry::trace::{Trace, traceparent};
 use crate::time::now;
+use crate::validate::Validator;
 
 /// The request that a command came from.
 #[derive(Clone, Debug)]
@@ -78,9 +76,9 @@ struct Inner {
 
 /// The checks that the leader runs before it appends a write.
 pub struct LeaderChecks {
-    /// Validates commands against schemas, and encrypts secret values.
+    #[doc(hidden)]
     pub judge: Validator,
-    /// Rejects writes when the volumes are almost full.
+    #[doc(hidden)]
     pub room: DiskSpace,
     /// Supplies the timestamp, unless this node's clock is skewed.
     pub clock: CheckedClock,
@@ -88,13 +86,35 @@ pub struct LeaderChecks {
     pub stats: StoreStats,
 }
 
+impl LeaderChecks {
+    pub fn new(validator: Validator, disk_space: DiskSpace, clock: CheckedClock, stats: StoreStats) -> Self {
+        Self {
+            judge: validator,
+            room: disk_space,
+            clock,
+            stats,
+        }
+    }
+
+    /// Validates commands against schemas, and encrypts secret values.
+    pub fn validator(&self) -> &Validator {
+        &self.judge
+    }
+
+    /// Rejects writes when the volumes are almost full.
+    pub fn disk_space(&self) -> &DiskSpace {
+        &self.room
+    }
+}
+
 impl Proposer {
-    /// Creates a proposer that appends to `raft` while this node leads, and otherwise uses `forwarder`.
-    pub fn new(
+    /// Starts a proposer that appends to `raft` while this node leads, and otherwise uses `forwarder`.
+    pub fn start(
         raft: Raft,
         forwarder: Forwarder,
         checks: LeaderChecks,
-        (metrics, applies): (Metrics, ApplyTimings),
+        metrics: Metrics,
+        applies: ApplyTimings,
     ) -> Self {
         let write_permits = Arc::new(Semaphore::new(limits::WRITES.value));
         Self {
@@ -102,7 +122,7 @@ impl Proposer {
                 group_commit: GroupCommit::new(raft.clone()),
                 raft,
                 forwarder,
-                inline_validator: checks.judge.inline(),
+                inline_validator: checks.validator().inline(),
                 validation_permits: Arc::new(Semaphore::new(append::MAX_BLOCKING_VALIDATIONS)),
                 checks,
                 write_permits,
@@ -119,10 +139,15 @@ impl Proposer {
             .saturating_sub(self.inner.write_permits.available_permits()) as u64
     }
 
+    fn write_permit(&self) -> Result<SemaphorePermit<'_>, ProposeError> {
+        let permit = self.inner.write_permits.try_acquire();
+        permit.map_err(|_| ProposeError::Overloaded)
+    }
+
     /// Proposes `command`, and waits until the leader has committed and applied it. A rejected command is still `Ok`,
     /// with the rejection in its verdict.
     pub async fn propose(&self, command: Command, origin: WriteOrigin) -> Result<WriteResult, ProposeError> {
-        let name = command_name(&command);
+        let name = metrics::command_name(&command);
         let span = Trace::current_span().child("propose", SpanKind::Internal);
         span.set("confman.command", name);
         let started = Instant::now();
@@ -145,18 +170,12 @@ impl Proposer {
             idempotency,
         } = origin;
         // Check before forwarding, because a leader on an older release might not be able to decode the command.
-        if let Err(rejection) = self.inner.checks.judge.check_cluster_version(&command) {
-            let position = self.inner.checks.judge.applied();
-            return Ok(WriteResult {
-                position,
-                verdict: Err(rejection),
-            });
+        let validator = self.inner.checks.validator();
+        if let Err(rejection) = validator.check_cluster_version(&command) {
+            let (position, verdict) = (validator.applied(), Err(rejection));
+            return Ok(WriteResult { position, verdict });
         }
-        let _permit = self
-            .inner
-            .write_permits
-            .try_acquire()
-            .map_err(|_| ProposeError::Overloaded)?;
+        let _permit = self.write_permit()?;
         let proposal = Proposal {
             proposed_at: now(),
             trace_id,
@@ -167,24 +186,17 @@ impl Proposer {
         let mut retries = RetryPolicy::new(timeouts());
         loop {
             let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
-            let attempt = match leader {
+            let result = match leader {
                 Leader::Here => self.append(proposal.clone(), span.clone()).await,
-                Leader::There(id, member) => {
-                    let forwarded = ForwardedWrite {
-                        proposal: EncodedProposal::encode(&proposal).as_bytes().clone(),
-                        credential: credential.clone(),
-                        traceparent: None,
-                    };
-                    self.forward(id, &member, forwarded, span).await
-                }
+                Leader::There(id, member) => self.forward(id, &member, &proposal, &credential, span).await,
                 Leader::Unknown => WriteAttempt::NotLeader,
             };
-            match retries.next_action(&attempt, started.elapsed()) {
+            match retries.next_action(&result, started.elapsed()) {
                 RetryAction::Backoff(delay) => sleep(delay).await,
                 RetryAction::AwaitLeader(limit) => {
                     await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await
                 }
-                RetryAction::Finish => return attempt.into_result(),
+                RetryAction::Finish => return result.into_result(),
             }
         }
     }
@@ -192,7 +204,7 @@ impl Proposer {
     /// Proposes a command from one of this node's own background tasks. Tries once, and fails if this node does not
     /// lead.
     pub async fn propose_as_leader(&self, command: Command) -> Result<WriteResult, ProposeError> {
-        let name = command_name(&command);
+        let name = metrics::command_name(&command);
         let started = Instant::now();
         let result = self.append_internal(command).await;
         self.inner.metrics.record_proposal(name, &result, started.elapsed());
@@ -200,11 +212,7 @@ impl Proposer {
     }
 
     async fn append_internal(&self, command: Command) -> Result<WriteResult, ProposeError> {
-        let _permit = self
-            .inner
-            .write_permits
-            .try_acquire()
-            .map_err(|_| ProposeError::Overloaded)?;
+        let _permit = self.write_permit()?;
         let proposal = Proposal {
             proposed_at: now(),
             trace_id: None,
@@ -225,8 +233,8 @@ impl Proposer {
             .into_iter()
             .map(|(proposal, span)| self.append(proposal, span))
             .collect();
-        let attempts = futures::stream::iter(pending).then(|attempt| attempt);
-        attempts
+        let results = futures::stream::iter(pending).then(|result| result);
+        results
             .inspect(move |_| {
                 // Hold the permits until the last result.
                 let _ = &permits;
@@ -234,14 +242,25 @@ impl Proposer {
             .boxed()
     }
 
-    async fn forward(&self, id: NodeId, member: &Member, write: ForwardedWrite, span: &Span) -> WriteAttempt {
+    async fn forward(
+        &self,
+        id: NodeId,
+        member: &Member,
+        proposal: &Proposal,
+        credential: &Credential,
+        span: &Span,
+    ) -> WriteAttempt {
+        let proposal = EncodedProposal::encode(proposal).as_bytes().clone();
         let span = span.child("forward to the leader", SpanKind::Client);
-        let traceparent = span.ids().map(traceparent);
+        let write = ForwardedWrite {
+            proposal,
+            credential: credential.clone(),
+            traceparent: span.ids().map(traceparent),
+        };
         let started = Instant::now();
-        let write = ForwardedWrite { traceparent, ..write };
         let is_replaced = || leadership::leader(&self.inner.raft).is_some_and(|(leader, _)| leader != id);
-        let attempt = self.inner.forwarder.send(id, member, write, is_replaced).await;
+        let result = self.inner.forwarder.send(id, member, write, is_replaced).await;
         self.inner.metrics.record_forward(started.elapsed());
-        attempt
+        result
     }
 }

@@ -13,13 +13,13 @@ use confman_core::cluster::FIRST_VERSION;
 use confman_core::ids::Timestamp;
 use tonic::Status;
 
+pub(crate) use self::forward::ForwardedWrite;
 pub use self::headers::{CallHeaders, CheckHeaders, LocalPeer, PROTOCOL, sender};
 pub use self::proto::membership_request::Ask as MembershipAsk;
 pub use self::proto::{
     ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame, HelloRequest, HelloResponse,
     MemberReport, MembershipRequest, MembershipResponse, MembershipState, SnapshotFilesThere,
 };
-use super::membership::error::{MembershipError, MembershipOutcome};
 pub use crate::compat::raft_wire::*;
 
 /// Maximum frame size. Append batches are limited to 1 MiB, but a single entry may be larger.
@@ -63,34 +63,4 @@ impl MemberReport {
 /// Converts a reported cluster version. A peer that reports none (0) supports only the first version.
 fn supported_version(reported: u32) -> u16 {
     u16::try_from(reported).unwrap_or(u16::MAX).max(FIRST_VERSION)
-}
-
-impl MembershipResponse {
-    /// Encodes the result of a membership change.
-    pub fn of(changed: MembershipOutcome) -> Self {
-        let (state, node_id) = match changed {
-            MembershipOutcome::Learner(id) => (MembershipState::Learner, id),
-            MembershipOutcome::Voter(id) => (MembershipState::Voter, id),
-            MembershipOutcome::Removed(id) => (MembershipState::Removed, id),
-            MembershipOutcome::Leads(id) => (MembershipState::Leads, id),
-        };
-        Self {
-            node_id,
-            state: state.into(),
-        }
-    }
-
-    /// Decodes the result. Fails on an unknown state, which means that the leader runs a newer version.
-    pub fn read(self) -> Result<MembershipOutcome, MembershipError> {
-        match self.state() {
-            MembershipState::Learner => Ok(MembershipOutcome::Learner(self.node_id)),
-            MembershipState::Voter => Ok(MembershipOutcome::Voter(self.node_id)),
-            MembershipState::Removed => Ok(MembershipOutcome::Removed(self.node_id)),
-            MembershipState::Leads => Ok(MembershipOutcome::Leads(self.node_id)),
-            MembershipState::Unspecified => {
-                let detail = "the leader is newer than this node".to_owned();
-                Err(MembershipError::Unknown(detail))
-            }
-        }
-    }
 }

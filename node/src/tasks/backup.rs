@@ -89,9 +89,10 @@ struct Inner {
 
 impl Backups {
     /// `source` and `state` must read the same data volume.
-    pub fn new(
+    pub fn for_volume(
         options: BackupOptions,
-        (source, state): (BackupSource, StateReader),
+        source: BackupSource,
+        state: StateReader,
         node_id: u64,
         metrics: Metrics,
     ) -> Self {

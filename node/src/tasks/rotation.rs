@@ -22,9 +22,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
 use crate::raft::propose::Proposer;
-use crate::raft::validate::{compile_with_references, own_schema_text};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
+use crate::validate::{compile_with_references, own_schema_text};
 
 /// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);

@@ -89,15 +89,10 @@ impl From<OutboxError> for PrepareError {
 }
 
 impl WebhookDispatcher {
-    /// Creates a dispatcher that uses no egress proxy.
+    /// Connects to public receivers through `proxy`.
     ///
     /// # Errors
     /// Fails if the CA file cannot be loaded.
-    pub fn new(options: Options, outbox: Outbox, metrics: Metrics) -> Result<Self, TlsError> {
-        Self::with_proxy(options, None, outbox, metrics)
-    }
-
-    /// Like [`Self::new`], but connects to public receivers through `proxy`.
     pub fn with_proxy(
         options: Options,
         proxy: Option<EgressProxy>,

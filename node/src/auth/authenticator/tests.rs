@@ -27,11 +27,8 @@ fn record(name: &str, text: &str) -> ApiKeyRecord {
 }
 
 fn authenticator_with(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Authenticator {
-    Authenticator::new(
-        ApiKeys::default(),
-        Arc::new(FixedAuthSource::new(identity, keys)),
-        MAX_FAILURES,
-    )
+    let source = Arc::new(FixedAuthSource::new(identity, keys));
+    Authenticator::with_proxy(ApiKeys::default(), source, MAX_FAILURES, None)
 }
 
 fn key(text: &str) -> Credential {
@@ -162,11 +159,8 @@ impl AuthSource for MutableAuthSource {
 #[tokio::test]
 async fn identity_change_applies_to_next_request() {
     let source = Arc::new(MutableAuthSource(Mutex::default()));
-    let authenticator = Authenticator::new(
-        ApiKeys::default(),
-        Arc::clone(&source) as Arc<dyn AuthSource>,
-        MAX_FAILURES,
-    );
+    let shared = Arc::clone(&source) as Arc<dyn AuthSource>;
+    let authenticator = Authenticator::with_proxy(ApiKeys::default(), shared, MAX_FAILURES, None);
     assert!(authenticator.anonymous().is_err());
     *source.0.lock() = Arc::new(Identity {
         anonymous_reads: true,

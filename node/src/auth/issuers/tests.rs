@@ -185,7 +185,7 @@ async fn background_refresh_fetches_only_stale_keys() {
     trusted.refresh_due().await;
     trusted.refresh_due().await;
     assert_eq!(server.jwks_request_count(), 1, "young keys are not fetched again");
-    let unchanged = Issuers::new(&[server.settings()], &trusted);
+    let unchanged = Issuers::with_discovery(&[server.settings()], None, &trusted);
     unchanged.refresh_due().await;
     assert_eq!(
         server.jwks_request_count(),
@@ -397,7 +397,7 @@ async fn only_discoverable_issuer_fetches_beyond_inline_keys() {
         ..server.settings()
     };
     let (by_old, by_new) = (old.token(&server.claims()), new.token(&server.claims()));
-    let pinned = Issuers::new(std::slice::from_ref(&settings), &Issuers::default());
+    let pinned = Issuers::with_discovery(std::slice::from_ref(&settings), None, &Issuers::default());
     assert_eq!(log_in(&pinned, &by_new).await, Err(JwsError::UnknownKey.into()));
 
     let trusted = Issuers::with_discovery(std::slice::from_ref(&settings), Some(&settings), &pinned);

@@ -60,12 +60,7 @@ impl ConcurrencyLimiter {
 }
 
 impl RequestSlot {
-    /// Takes a slot for `address`, or fails as overloaded.
-    pub fn begin(limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
-        Self::begin_within(Quota::Fair, limiter, address)
-    }
-
-    /// Like [`Self::begin`], with an explicit per-address `quota`.
+    /// Takes a slot for `address` within its `quota`, or fails as overloaded.
     pub fn begin_within(quota: Quota, limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
         let permit = limiter.acquire(address, quota)?;
         Ok(Self {
@@ -110,18 +105,16 @@ mod tests {
     fn slots_are_shared_fairly_and_released_on_pause() {
         let limiter = ConcurrencyLimiter::new();
         let address = |number: u32| IpAddr::from(Ipv4Addr::from(number));
-        let greedy: Vec<_> = std::iter::from_fn(|| RequestSlot::begin(&limiter, address(1)).ok()).collect();
+        let begin = |quota, number| RequestSlot::begin_within(quota, &limiter, address(number));
+        let greedy: Vec<_> = std::iter::from_fn(|| begin(Quota::Fair, 1).ok()).collect();
         assert_eq!(greedy.len(), ConcurrencyLimiter::HALF + ConcurrencyLimiter::HALF / 2);
         assert_eq!(limiter.taken(), greedy.len());
-        assert!(
-            RequestSlot::begin(&limiter, address(2)).is_ok(),
-            "others are not in the way"
-        );
+        assert!(begin(Quota::Fair, 2).is_ok(), "others are not in the way");
         greedy.iter().for_each(RequestSlot::pause);
         assert_eq!(limiter.taken(), 0);
         assert!(greedy[0].resume().is_ok());
         assert_eq!(limiter.taken(), 1);
-        let proxied = std::iter::from_fn(|| RequestSlot::begin_within(Quota::Unlimited, &limiter, address(3)).ok());
+        let proxied = std::iter::from_fn(|| begin(Quota::Unlimited, 3).ok());
         let proxied: Vec<_> = proxied.collect();
         assert_eq!(proxied.len(), limits::REQUESTS.value - 1, "a proxy may take the rest");
     }

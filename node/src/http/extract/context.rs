@@ -11,6 +11,7 @@ use confman_api::reading::Consistency;
 use confman_api::routes::Route;
 use confman_core::causes::with_causes;
 use confman_core::principal::Actor;
+use confman_replication::write::ProposeError;
 use http::request::Parts;
 use http::{HeaderMap, Uri, Version};
 
@@ -19,8 +20,7 @@ use super::reservation::BodyReservation;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 pub use crate::compat::http_extract_context::*;
-#[doc(hidden)]
-pub use crate::net::remote::{PeerCertificates, RemoteAddress};
+use crate::net::remote;
 use crate::net::serve::connections::{Connection, ParkGuard};
 use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadError;
@@ -47,7 +47,7 @@ pub struct RequestContext {
     pub caller: Caller,
     /// The request's trace IDs and span.
     pub trace: Trace,
-    /// The request's concurrency slot; `None` on routes that are exempt from the limit.
+    #[doc(hidden)]
     pub work: Option<RequestSlot>,
     /// The body's share of the memory budget; `None` for reads and for the operator.
     pub(crate) reservation: Option<BodyReservation>,
@@ -58,10 +58,11 @@ pub struct RequestContext {
 
 impl RequestContext {
     /// Creates the context. Rejects query parameters that are repeated or unknown to the route.
-    pub fn new(
+    pub fn from_head(
         route: &'static Route,
         caller: Caller,
-        (trace, slot): (Trace, Option<RequestSlot>),
+        trace: Trace,
+        slot: Option<RequestSlot>,
         mut head: Parts,
     ) -> Result<Self, Problem> {
         let query = parse_query(route, &head.uri)?;
@@ -79,9 +80,14 @@ impl RequestContext {
         })
     }
 
+    /// The request's concurrency slot; `None` on routes that are exempt from the limit.
+    pub fn slot(&self) -> Option<&RequestSlot> {
+        self.work.as_ref()
+    }
+
     /// Releases the concurrency slot while awaiting `wait`, then reacquires it.
     pub async fn without_slot<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
-        let Some(slot) = &self.work else {
+        let Some(slot) = self.slot() else {
             return wait.await;
         };
         slot.pause();
@@ -98,7 +104,7 @@ impl RequestContext {
 
     /// Counts this request against the limit on waiting requests until the guard is dropped.
     pub fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
-        self.work.as_ref().map(RequestSlot::wait).transpose()
+        self.slot().map(RequestSlot::wait).transpose()
     }
 
     /// The path with `%2F` and `%3A` decoded. `confman_api::target` decodes the rest of a key.
@@ -219,10 +225,10 @@ impl RequestContext {
 
     /// Returns the actor to put in a command: the caller's login and IP address.
     pub fn actor_with_address(&self) -> Result<Actor, Problem> {
-        let ip = self.head.extensions.get::<RemoteAddress>();
+        let ip = self.head.extensions.get::<remote::RemoteAddress>();
         let actor = self.actor()?;
         Ok(Actor {
-            ip: ip.map(|RemoteAddress(ip)| ip.to_string()),
+            ip: ip.map(|address| address.0.to_string()),
             ..actor.login.clone()
         })
     }
@@ -326,6 +332,18 @@ pub fn read_problem(error: &ReadError) -> Problem {
             .field("maxAge")
             .limit(format!("{} ms", max_age.as_millis())),
     }
+}
+
+/// Maps a failed proposal to an HTTP problem.
+pub fn propose_problem(error: &ProposeError) -> Problem {
+    let kind = match error {
+        ProposeError::NoLeader => ProblemType::NoLeader,
+        ProposeError::Overloaded => ProblemType::Overloaded,
+        ProposeError::StorageFull => ProblemType::StorageFull,
+        ProposeError::Unauthorized(_) => ProblemType::Unauthorized,
+        ProposeError::OutcomeUnknown(_) => ProblemType::OutcomeUnknown,
+    };
+    Problem::new(kind, error.to_string())
 }
 
 /// Logs a storage read error and returns a 500. The node is about to stop.

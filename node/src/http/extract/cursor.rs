@@ -2,10 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-#[doc(hidden)]
-pub use confman_api::cursor as form;
-use confman_api::limits;
 use confman_api::problem::Problem;
+use confman_api::{cursor, limits};
 use confman_core::ids::ConfigKey;
 use sha2::{Digest as _, Sha256};
 
@@ -14,7 +12,7 @@ pub use crate::compat::http_extract_cursor::*;
 
 /// Encodes `position` as a cursor for this request's query.
 pub fn encode(ctx: &RequestContext, position: &str) -> String {
-    form::encode(&fingerprint(ctx), position)
+    cursor::encode(&fingerprint(ctx), position)
 }
 
 /// Returns the position in the request's cursor, or `None` if it has no cursor.
@@ -25,7 +23,7 @@ pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
     if text.len() > limits::CURSOR.value {
         return Err(bad_parameter("cursor", "is too long").limit(limits::CURSOR.text()));
     }
-    form::decode(text, &fingerprint(ctx))
+    cursor::decode(text, &fingerprint(ctx))
         .map(Some)
         .ok_or_else(invalid_cursor)
 }

@@ -29,11 +29,8 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Returns the self-reported status of every member.
 pub async fn status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let state = app.reader.state();
-    write::authorize(
-        &state.namespaces(),
-        ctx.actor()?,
-        (Action::Govern, &NamespacePath::root()),
-    )?;
+    let caller = ctx.actor()?;
+    write::authorize(&state.namespaces(), caller, Action::Govern, &NamespacePath::root())?;
     let cluster = state.cluster().ok_or_else(not_found)?;
     reply::json(&app.reporter.cluster(&cluster).await)
 }
@@ -111,7 +108,7 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
     let wait = wait
         .metrics(move |metrics| index_of(metrics.snapshot) >= applied, "the snapshot")
         .await;
-    if app.room.is_low_locally() {
+    if app.disk_space().is_low_locally() {
         // Free space matters more than the log kept for lagging members, which can install the snapshot instead. Raft
         // never purges past the snapshot.
         app.raft

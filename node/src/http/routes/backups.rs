@@ -27,11 +27,8 @@ pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 
 /// Lists the complete backups. The list is empty if no destination is configured.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    write::authorize(
-        &app.reader.state().namespaces(),
-        ctx.actor()?,
-        (Action::Govern, &NamespacePath::root()),
-    )?;
+    let namespaces = app.reader.state().namespaces();
+    write::authorize(&namespaces, ctx.actor()?, Action::Govern, &NamespacePath::root())?;
     let items = match app.backups.list().await {
         Ok(items) => items,
         Err(TakeBackupError::NoDestination) => Vec::new(),

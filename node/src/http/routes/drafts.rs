@@ -23,7 +23,7 @@ use crate::http::extract::context::{RequestContext, not_found, reject_parameters
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::raft::read::ReadPoint;
-use crate::raft::validate::ValidationError;
+use crate::validate::ValidationError;
 
 const PREFIX: &str = "/api/v1/drafts";
 
@@ -78,7 +78,7 @@ async fn find_violations(
     target: &KeyTarget,
     value: &ConfigValue,
 ) -> Result<Option<Vec<Violation>>, Problem> {
-    let (validator, value) = (app.judge.clone(), value.clone());
+    let (validator, value) = (app.validator().clone(), value.clone());
     let KeyTarget { namespace, key } = target.clone();
     let validate = move || {
         // Compile the schemas first, because inline validation only uses those that are already compiled.

@@ -208,7 +208,7 @@ async fn read_view(
         tag: view_etag(app, &query)?,
         cursor: (representation == ViewRepresentation::Json)
             .then(|| (cursor::fingerprint(ctx), state.cluster_version())),
-        keys: app.judge.secrets().fingerprint(),
+        keys: app.validator().secrets().fingerprint(),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
     };
     let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.tag);
@@ -265,7 +265,7 @@ async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool)
     if next_cursor.is_some() && form.representation != ViewRepresentation::Json {
         return Err(view_too_large());
     }
-    let secrets = app.judge.secrets().clone();
+    let secrets = app.validator().secrets().clone();
     let rendered = crate::http::run_blocking(move || {
         let has_secrets = versions.iter().any(is_hidden);
         let decrypted = versions

@@ -20,17 +20,17 @@ use confman_core::proposal::{
     ReviewRequest, SubmitRequest, UndoRollout, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
-use http::{HeaderValue, Response};
+use confman_replication::write::{ProposeError, WriteResult};
+use http::{Response, StatusCode};
 use serde::Serialize;
 
-use super::{admin, projection, publish_requests};
+use super::{admin, projection, publish_requests, write};
 pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, propose_problem, storage_problem};
 use crate::http::response::reply;
-use crate::raft::bootstrap::propose_problem;
-use crate::raft::propose::{WriteOrigin, WriteResult};
+use crate::raft::propose::WriteOrigin;
 use crate::raft::status::node_status;
 use crate::tasks::backup::TakeBackupError;
 
@@ -42,7 +42,7 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
     reply::json(&NodeStatus {
         backup: app.backups.status(),
-        sealing_key: app.judge.secrets().current_name(),
+        sealing_key: app.validator().secrets().current_name(),
         ..node_status(&app.raft, id).await
     })
 }
@@ -51,7 +51,7 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
 pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: InitialiseRequest = body::read_request(ctx, body).await?;
-    outcome_response(app.bootstrap.initialise(command, origin).await?)
+    outcome_response(app.bootstrap.create_cluster(command, origin).await?)
 }
 
 /// Adds or removes one member to match the `ConfmanCluster`.
@@ -271,21 +271,16 @@ fn check_same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
 }
 
 async fn propose(app: &App, command: Command, origin: WriteOrigin) -> Result<Response<Body>, Problem> {
-    let result = app.proposer.propose(command, origin).await;
-    outcome_response(result.map_err(|error| propose_problem(&error))?)
+    outcome_response(app.proposer.propose(command, origin).await)
 }
 
-fn outcome_response(result: WriteResult) -> Result<Response<Body>, Problem> {
-    let WriteResult { position, verdict } = result;
+fn outcome_response(result: Result<WriteResult, ProposeError>) -> Result<Response<Body>, Problem> {
+    let WriteResult { position, verdict } = result.map_err(|error| propose_problem(&error))?;
     let mut outcome = verdict.map_err(Problem::from_rejection)?;
     if let Outcome::Request(request) = &mut outcome {
         redact_for_operator(request);
     }
-    let mut response = reply::json(&CommandResponse::<Outcome> { outcome, position })?;
-    response
-        .headers_mut()
-        .insert(reply::INDEX, HeaderValue::from(position.index));
-    Ok(response)
+    write::json_response(StatusCode::OK, &CommandResponse { outcome, position }, position.index)
 }
 
 /// Removes values, such as one taken from a draft, which the operator may not see.

@@ -35,7 +35,7 @@ pub async fn issue(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let bytes = body::read(ctx, body).await?;
     let request_body: IssueKeyBody = body::peek_request(ctx, &bytes)?;
     let (text, record) = generate_key(ctx, request_body)?;
-    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Govern, &scope_namespace(&record)).await?;
+    let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &scope_namespace(&record)).await?;
     if app.authenticator.has_file_key(&record.name) {
         let detail = format!("a key named {} is loaded from a file; choose another name", record.name);
         return Err(Problem::new(ProblemType::Conflict, detail).field("name"));

@@ -79,7 +79,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let actor = ctx.actor()?;
-    let check = |namespaces: &Namespaces| write::authorize(namespaces, actor, (subresource.read_action(), &path));
+    let check = |namespaces: &Namespaces| write::authorize(namespaces, actor, subresource.read_action(), &path);
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
         .await?;
@@ -96,7 +96,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let CreateNamespaceBody { path, settings } = body::peek_request(ctx, &bytes)?;
-    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Govern, &path).await?;
+    let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &path).await?;
     let result = put(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
     let mut response = write_response(app, result, StatusCode::CREATED).await?;
@@ -194,7 +194,7 @@ async fn write_response(app: &App, result: AcceptedWrite, status: StatusCode) ->
     };
     // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
-    let (validator, written) = (app.judge.clone(), path.clone());
+    let (validator, written) = (app.validator().clone(), path.clone());
     let warnings = app.read_blocking(move |view| {
         let namespace = view.namespace(&written)?;
         let schema = namespace.as_ref().and_then(|it| it.settings.governance.schema.as_ref());

@@ -30,9 +30,9 @@ pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::reply;
-use crate::raft::validate::{ValidationError, layout};
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
+use crate::validate::{ValidationError, layout};
 
 /// Returns the published values of a namespace that has a projection, in a linearizable read.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -79,7 +79,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
     app.read_barrier().await?;
-    let (validator, rotation, namespace_path) = (app.judge.clone(), app.rotation.clone(), path.clone());
+    let (validator, rotation, namespace_path) = (app.validator().clone(), app.rotation.clone(), path.clone());
     let max_count = NamespaceStatus::MAX_COUNT;
     let (keys, pending_requests, rotation_due) = app
         .read_blocking(move |view| {

@@ -86,7 +86,7 @@ fn publications(
                 let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
                     break;
                 };
-                if age == 0 && is_overridden(view, (layers, layer), &key)? {
+                if age == 0 && is_overridden(view, layers, layer, &key)? {
                     break;
                 }
                 before = Some(version.number);
@@ -110,7 +110,8 @@ fn publications(
 /// Returns `true` if another namespace's value of `key` takes precedence over any value at index `layer`.
 fn is_overridden(
     view: &SnapshotView<'_>,
-    (layers, layer): (&[NamespacePath], usize),
+    layers: &[NamespacePath],
+    layer: usize,
     key: &ConfigKey,
 ) -> Result<bool, ReadError> {
     let Some(effective) = view.effective_version(layers, key)? else {

@@ -46,12 +46,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let request = request.filter(|request| may_read(&state.namespaces(), request));
     let request = request.ok_or_else(not_found)?;
     let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
-    let (caller, at) = (actor.clone(), app.judge.applied());
+    let (caller, at) = (actor.clone(), app.validator().applied());
     let (request, refusals) = if request.state.is_final() && request.terms.undo_window.is_none() {
         (request, None)
     } else {
         app.read_blocking(move |view| {
-            let refusals = denials::for_caller(view, at, &request, (&caller, is_kubernetes_login))?;
+            let refusals = denials::for_caller(view, at, &request, &caller, is_kubernetes_login)?;
             Ok((request, Some(refusals)))
         })
         .await?
@@ -75,7 +75,7 @@ pub(super) async fn view_with_review(
     found: PublishRequest,
     caller: Option<&AuthenticatedCaller>,
 ) -> Result<PublishRequestView, Problem> {
-    let (caller, validator) = (caller.cloned(), app.judge.clone());
+    let (caller, validator) = (caller.cloned(), app.validator().clone());
     let (review, warnings, request) = app
         .read_blocking(move |view| {
             // Reload the request, so that it comes from the same snapshot as the rest of the view.
@@ -128,7 +128,7 @@ pub(super) async fn view_after_write(
     }
     // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
-    let (caller, validator) = (ctx.actor()?.clone(), app.judge.clone());
+    let (caller, validator) = (ctx.actor()?.clone(), app.validator().clone());
     let found = app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
         Ok((validator.request_warnings(view, &request, &may_read)?, request))

@@ -36,7 +36,7 @@ pub async fn roll_back_named(app: &App, ctx: &RequestContext, body: Body) -> Res
         to_version,
         comment,
     } = body::peek_request(ctx, &bytes)?;
-    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Rollback, &namespace).await?;
+    let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Rollback, &namespace).await?;
     let rollback = RollbackBody { to_version, comment };
     propose(app, ctx, incoming, KeyTarget { namespace, key }, rollback).await
 }

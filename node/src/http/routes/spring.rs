@@ -61,7 +61,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         },
     );
     let contents = contents.await??;
-    let secrets = app.judge.secrets().clone();
+    let secrets = app.validator().secrets().clone();
     let mut response = run_blocking(move || respond(target, contents, &secrets)).await??;
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)

@@ -13,7 +13,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::KeyTarget;
 use confman_core::access::Action;
 use confman_core::effect::Edit;
-use confman_core::idempotency::{Idempotency, IdempotencyKey, body_digest, fingerprint, key_digest};
+use confman_core::idempotency::{Idempotency, IdempotencyKey, IdempotencyRecord, body_digest, fingerprint, key_digest};
 use confman_core::ids::NamespacePath;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
@@ -31,9 +31,8 @@ use crate::auth::caller::AuthenticatedCaller;
 pub use crate::compat::http_routes_write::*;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, not_found, storage_problem};
+use crate::http::extract::context::{RequestContext, not_found, propose_problem, storage_problem};
 use crate::http::response::reply;
-use crate::raft::bootstrap::propose_problem;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadPoint;
 use crate::time::now;
@@ -59,7 +58,7 @@ impl IncomingWrite {
     }
 }
 
-/// A command that the state machine applied without rejecting it.
+/// A write's result once its errors and rejections have become HTTP problems.
 pub struct AcceptedWrite {
     /// The change that the command made.
     pub outcome: Outcome,
@@ -77,59 +76,84 @@ pub async fn begin(
     action: Action,
     namespace: &NamespacePath,
 ) -> Result<IncomingWrite, Problem> {
-    let (caller, actor) = (ctx.actor()?, ctx.actor_with_address()?);
-    let check = || authorize(&app.reader.state().namespaces(), caller, (action, namespace));
+    let replay = check_access(app, ctx, action, namespace).await?;
+    accept_body(ctx, body::read(ctx, body).await?, replay)
+}
+
+/// Like [`begin`], for a handler that had to read the body first because it names the namespace.
+pub(super) async fn begin_with_bytes(
+    app: &App,
+    ctx: &RequestContext,
+    bytes: Bytes,
+    action: Action,
+    namespace: &NamespacePath,
+) -> Result<IncomingWrite, Problem> {
+    accept_body(ctx, bytes, check_access(app, ctx, action, namespace).await?)
+}
+
+/// An unauthorized request with the idempotency key of an accepted write, which may itself have removed the caller's
+/// role. It is let through if it repeats that write; the state machine then only replays the stored result.
+struct Replay {
+    record: IdempotencyRecord,
+    /// The response if the request turns out to be a different one.
+    rejection: Problem,
+}
+
+/// Runs the checks that need no body. Returns a `Replay` if the caller is not authorized but may be repeating a write.
+async fn check_access(
+    app: &App,
+    ctx: &RequestContext,
+    action: Action,
+    namespace: &NamespacePath,
+) -> Result<Option<Replay>, Problem> {
+    let caller = ctx.actor()?;
+    let check = || authorize(&app.reader.state().namespaces(), caller, action, namespace);
     if check().is_err() {
         // The role may have been granted by an entry that this node has not applied yet.
         app.read_barrier().await?;
         if let Err(rejection) = check() {
-            return begin_replay(app, ctx, body, actor).await?.ok_or(rejection);
+            let Ok(Some(provisional)) = parse_idempotency(ctx, &caller.login, &[]) else {
+                return Err(rejection);
+            };
+            let record = app.reader.state().read(|view| view.idempotency(provisional.key));
+            return match record.map_err(|error| storage_problem(&error))? {
+                Some(record) => Ok(Some(Replay { record, rejection })),
+                None => Err(rejection),
+            };
         }
     }
     if ctx.headers().contains_key(IF_MATCH) && !ctx.route.is_conditional() {
         let detail = "this route has nothing that If-Match could be compared with; nothing was done";
         return Err(Problem::new(ProblemType::InvalidParameter, detail).field("If-Match"));
     }
-    let bytes = body::read(ctx, body).await?;
-    let mut origin = ctx.origin()?;
+    Ok(None)
+}
+
+/// Fingerprints and decodes the body, and rejects a `replay` that differs from the stored write or has expired.
+fn accept_body(ctx: &RequestContext, bytes: Bytes, replay: Option<Replay>) -> Result<IncomingWrite, Problem> {
+    let (actor, mut origin) = (ctx.actor_with_address()?, ctx.origin()?);
     origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;
     let bytes = body::to_utf8(ctx.headers(), bytes)?;
+    if let Some(Replay { record, rejection }) = replay {
+        let is_same = origin
+            .idempotency
+            .is_some_and(|it| it.fingerprint == record.fingerprint);
+        if !is_same || now() > record.ends_at {
+            return Err(rejection);
+        }
+    }
     Ok(IncomingWrite { actor, bytes, origin })
 }
 
-/// Lets an unauthorized request through if it repeats an accepted write, which may itself have removed the caller's
-/// role. The state machine then only replays the stored result.
-async fn begin_replay(
-    app: &App,
-    ctx: &RequestContext,
-    body: Body,
-    actor: Actor,
-) -> Result<Option<IncomingWrite>, Problem> {
-    let Ok(Some(provisional)) = parse_idempotency(ctx, &actor, &[]) else {
-        return Ok(None);
-    };
-    let record = app.reader.state().read(|view| view.idempotency(provisional.key));
-    let Some(record) = record.map_err(|error| storage_problem(&error))? else {
-        return Ok(None);
-    };
-    let bytes = body::read(ctx, body).await?;
-    let mut origin = ctx.origin()?;
-    origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;
-    let is_same = origin
-        .idempotency
-        .is_some_and(|current| current.fingerprint == record.fingerprint);
-    let bytes = body::to_utf8(ctx.headers(), bytes)?;
-    Ok((is_same && now() <= record.ends_at).then_some(IncomingWrite { actor, bytes, origin }))
-}
-
-/// Waits for the requested read consistency, then checks `permission` against that state.
+/// Waits for the requested read consistency, then authorizes `action` against that state.
 pub async fn authorize_read(
     app: &App,
     ctx: &RequestContext,
-    permission: (Action, &NamespacePath),
+    action: Action,
+    namespace: &NamespacePath,
 ) -> Result<ReadPoint, Problem> {
     let caller = ctx.actor()?;
-    let check = |namespaces: &Namespaces| authorize(namespaces, caller, permission);
+    let check = |namespaces: &Namespaces| authorize(namespaces, caller, action, namespace);
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
         .await?;
@@ -142,7 +166,8 @@ pub async fn authorize_read(
 pub fn authorize(
     namespaces: &Namespaces,
     caller: &AuthenticatedCaller,
-    (action, namespace): (Action, &NamespacePath),
+    action: Action,
+    namespace: &NamespacePath,
 ) -> Result<(), Problem> {
     if !is_allowed(namespaces, caller, Action::ReadPublished, namespace) {
         return Err(not_found());
@@ -213,12 +238,12 @@ pub(super) async fn warnings(
     target: &KeyTarget,
     value: impl FnOnce() -> Result<Option<ConfigValue>, ReadError>,
 ) -> Result<Vec<Warning>, Problem> {
-    let is_possible = app.judge.may_warn_about_write(&target.namespace);
+    let is_possible = app.validator().may_warn_about_write(&target.namespace);
     if !is_possible.map_err(|error| storage_problem(&error))? {
         return Ok(Vec::new());
     }
     let value = value().map_err(|error| storage_problem(&error))?;
-    let (validator, target, caller) = (app.judge.clone(), target.clone(), ctx.actor()?.clone());
+    let (validator, target, caller) = (app.validator().clone(), target.clone(), ctx.actor()?.clone());
     app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
         let edit = Edit::value(&target.key, value.as_ref());

@@ -33,13 +33,8 @@ fn connect(router: &Router) -> DuplexStream {
     };
     let router = router.clone();
     tokio::spawn(async move {
-        serve_http(
-            near,
-            &connection_builder(SHORT_TIMEOUT, FlowControlWindows::WIDE),
-            (router, client),
-            CancellationToken::new(),
-        )
-        .await;
+        let builder = connection_builder(SHORT_TIMEOUT, FlowControlWindows::WIDE);
+        serve_http(near, &builder, router, client, CancellationToken::new()).await;
     });
     far
 }

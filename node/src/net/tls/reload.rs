@@ -65,7 +65,7 @@ impl NodeCertificate {
             Ok(())
         };
         let read = move || TlsMaterial::read(&self.dir);
-        reload_loop(read, self.material, apply, (metrics, "peer"), stop).await;
+        reload_loop(read, self.material, apply, metrics, "peer", stop).await;
     }
 }
 
@@ -100,7 +100,7 @@ impl PublicCertificate {
             Ok(())
         };
         let read = move || TlsMaterial::read_pair(&self.dir, "tls");
-        reload_loop(read, self.material, apply, (metrics, "http"), stop).await;
+        reload_loop(read, self.material, apply, metrics, "http", stop).await;
     }
 }
 
@@ -114,7 +114,8 @@ async fn reload_loop(
     read: impl Fn() -> Result<TlsMaterial, TlsError> + Clone + Send + 'static,
     mut current: TlsMaterial,
     apply: impl Fn(&TlsMaterial) -> Result<(), TlsError>,
-    (metrics, port): (Metrics, &'static str),
+    metrics: Metrics,
+    port: &'static str,
     stop: CancellationToken,
 ) {
     let record_validity = |material: &TlsMaterial| {

@@ -115,7 +115,7 @@ impl InFlightWrites {
         let mut state = self.state.lock();
         for item in response.items {
             if let Some(responder) = state.responders.remove(&item.id) {
-                reply(responder, decode_attempt(item));
+                reply(responder, decode_result(item));
             }
         }
     }
@@ -182,7 +182,7 @@ async fn read_responses(mut responses: Streaming<Frame>, in_flight: &InFlightWri
     broken.cancel();
 }
 
-fn decode_attempt(item: ForwardAnswer) -> WriteAttempt {
+fn decode_result(item: ForwardAnswer) -> WriteAttempt {
     let failure = item.failure();
     match (item.answer, failure) {
         (Some(result), _) => match wire::decode_answer(result) {
@@ -197,7 +197,7 @@ fn decode_attempt(item: ForwardAnswer) -> WriteAttempt {
     }
 }
 
-fn reply(responder: oneshot::Sender<WriteAttempt>, attempt: WriteAttempt) {
+fn reply(responder: oneshot::Sender<WriteAttempt>, result: WriteAttempt) {
     // The caller may have timed out.
-    let _ = responder.send(attempt);
+    let _ = responder.send(result);
 }

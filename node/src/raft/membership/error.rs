@@ -1,9 +1,11 @@
-//! The outcomes and errors of membership changes, and their conversion to and from gRPC statuses.
+//! The outcomes and errors of membership changes, and their conversion to and from gRPC messages.
 
 use confman_store::TypeConfig;
 use confman_store::types::NodeId;
 use openraft::errors::{ChangeMembershipError, ClientWriteError};
 use tonic::{Code, Status};
+
+use crate::raft::wire::{MembershipResponse, MembershipState};
 
 /// Why a membership change failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,6 +32,36 @@ pub enum MembershipOutcome {
     Removed(NodeId),
     /// The node is now the leader.
     Leads(NodeId),
+}
+
+impl MembershipResponse {
+    /// Encodes the result of a membership change.
+    pub fn of(outcome: MembershipOutcome) -> Self {
+        let (state, node_id) = match outcome {
+            MembershipOutcome::Learner(id) => (MembershipState::Learner, id),
+            MembershipOutcome::Voter(id) => (MembershipState::Voter, id),
+            MembershipOutcome::Removed(id) => (MembershipState::Removed, id),
+            MembershipOutcome::Leads(id) => (MembershipState::Leads, id),
+        };
+        Self {
+            node_id,
+            state: state.into(),
+        }
+    }
+
+    /// Decodes the result. Fails on an unknown state, which means that the leader runs a newer version.
+    pub fn read(self) -> Result<MembershipOutcome, MembershipError> {
+        match self.state() {
+            MembershipState::Learner => Ok(MembershipOutcome::Learner(self.node_id)),
+            MembershipState::Voter => Ok(MembershipOutcome::Voter(self.node_id)),
+            MembershipState::Removed => Ok(MembershipOutcome::Removed(self.node_id)),
+            MembershipState::Leads => Ok(MembershipOutcome::Leads(self.node_id)),
+            MembershipState::Unspecified => {
+                let detail = "the leader is newer than this node".to_owned();
+                Err(MembershipError::Unknown(detail))
+            }
+        }
+    }
 }
 
 /// Converts an error from openraft.

@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 use confman_api::limits;
 use confman_core::causes::with_causes;
 use confman_core::proposal::Proposal;
-use confman_replication::write::WriteAttempt;
+use confman_replication::write::{WriteAttempt, WriteResult};
 use confman_store::EncodedProposal;
 use futures::FutureExt as _;
 use futures::future::Either;
 use tokio::time::{timeout, timeout_at};
 
-use super::{LeaderChecks, Proposer};
+use super::Proposer;
 use crate::raft::leader_transfer::is_disk_behind;
-use crate::raft::validate::{ValidationError, Validator};
 use crate::telemetry::spans::Span;
+use crate::validate::{ValidationError, Validator};
 
 pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 2;
 
@@ -27,12 +27,6 @@ enum PrepareError {
     Failed(WriteAttempt),
     /// Validation is too expensive to run inline, and must be repeated on a blocking thread.
     TooExpensive,
-}
-
-impl From<WriteAttempt> for PrepareError {
-    fn from(attempt: WriteAttempt) -> Self {
-        Self::Failed(attempt)
-    }
 }
 
 impl Proposer {
@@ -45,11 +39,11 @@ impl Proposer {
     ) -> impl Future<Output = WriteAttempt> + Send + 'static {
         let submitted_at = Instant::now();
         let limit = limits::WRITE_TIME.duration();
-        let result = match self.prepare_proposal(&self.inner.inline_validator, &mut proposal) {
+        let pending = match self.prepare_proposal(&self.inner.inline_validator, &mut proposal) {
             Ok(()) => Ok(Either::Left(
                 self.inner.group_commit.submit(EncodedProposal::encode(&proposal)),
             )),
-            Err(PrepareError::Failed(attempt)) => Err(attempt),
+            Err(PrepareError::Failed(result)) => Err(result),
             // Boxed, so that the common case keeps a small future.
             Err(PrepareError::TooExpensive) => Ok(Either::Right(
                 self.clone().append_with_blocking_validation(proposal, limit).boxed(),
@@ -57,17 +51,17 @@ impl Proposer {
         };
         let applies = self.inner.applies.clone();
         async move {
-            let result = match result {
-                Ok(result) => result,
-                Err(attempt) => return attempt,
+            let pending = match pending {
+                Ok(pending) => pending,
+                Err(result) => return result,
             };
-            let Ok(attempt) = timeout_at((submitted_at + limit).into(), result).await else {
+            let Ok(result) = timeout_at((submitted_at + limit).into(), pending).await else {
                 return WriteAttempt::Unknown(format!("no commit within {} ms", limit.as_millis()));
             };
-            if let WriteAttempt::Answered(result) = &attempt {
-                applies.record_completion(result.position.index, submitted_at, &span);
+            if let WriteAttempt::Answered(WriteResult { position, .. }) = &result {
+                applies.record_completion(position.index, submitted_at, &span);
             }
-            attempt
+            result
         }
     }
 
@@ -85,46 +79,45 @@ impl Proposer {
             };
             let task = tokio::task::spawn_blocking(move || {
                 let _permit = permit;
-                let prepared = self.prepare_proposal(&self.inner.checks.judge, &mut proposal);
+                let prepared = self.prepare_proposal(self.inner.checks.validator(), &mut proposal);
                 prepared.map(|()| self.inner.group_commit.submit(EncodedProposal::encode(&proposal)))
             });
             match task.await {
                 Ok(Ok(pending)) => pending.await,
-                Ok(Err(PrepareError::Failed(attempt))) => attempt,
+                Ok(Err(PrepareError::Failed(result))) => result,
                 Ok(Err(PrepareError::TooExpensive)) | Err(_) => {
                     WriteAttempt::Unknown("a write cannot be validated".to_owned())
                 }
             }
         });
-        task.map(|attempt| attempt.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned())))
+        task.map(|result| result.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned())))
     }
 
     /// Checks disk space and backlog, validates the command, and sets the proposal's timestamp.
     fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
-        let LeaderChecks {
-            judge: _,
-            room: disk_space,
-            clock,
-            stats,
-        } = &self.inner.checks;
-        if disk_space.is_low() {
-            Err(WriteAttempt::StorageFull)?;
+        let checks = &self.inner.checks;
+        let fail = |result| Err(PrepareError::Failed(result));
+        if checks.disk_space().is_low() {
+            return fail(WriteAttempt::StorageFull);
         }
-        if is_disk_behind(stats) {
-            Err(WriteAttempt::Overloaded)?;
+        if is_disk_behind(&checks.stats) {
+            return fail(WriteAttempt::Overloaded);
         }
         let validated = validator.prepare(&mut proposal.command);
         // Only the leader's clock counts, even for forwarded writes. If it is not trusted, another node must take over.
-        proposal.proposed_at = clock.trusted_now().ok_or(WriteAttempt::NotLeader)?;
+        let Some(now) = checks.clock.trusted_now() else {
+            return fail(WriteAttempt::NotLeader);
+        };
+        proposal.proposed_at = now;
         match validated {
             Ok(()) => Ok(()),
             Err(ValidationError::TakesLong) => Err(PrepareError::TooExpensive),
             Err(ValidationError::Refused(rejection)) => {
-                Err(WriteAttempt::applied(validator.applied(), Some(Err(rejection))))?
+                fail(WriteAttempt::applied(validator.applied(), Some(Err(rejection))))
             }
             Err(error @ (ValidationError::State(_) | ValidationError::Secret(_))) => {
                 tracing::error!(error = with_causes(&error), "a command cannot be validated");
-                Err(WriteAttempt::Unknown(error.to_string()))?
+                fail(WriteAttempt::Unknown(error.to_string()))
             }
         }
     }

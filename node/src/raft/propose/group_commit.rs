@@ -70,10 +70,10 @@ async fn commit(raft: Raft, group: Vec<PendingWrite>) {
         let Some(result) = results.next().await else {
             return;
         };
-        let attempt = WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
+        let result = WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
             WriteAttempt::applied(position, verdict)
         });
         // The caller may have timed out.
-        let _ = responder.send(attempt);
+        let _ = responder.send(result);
     }
 }

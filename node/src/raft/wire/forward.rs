@@ -2,11 +2,21 @@
 
 use std::fmt;
 
+use bytes::Bytes;
 use rustls::pki_types::CertificateDer;
 
 use super::ForwardItem;
 use crate::auth::credential::Credential;
-use crate::raft::forward::request::ForwardedWrite;
+
+/// What a follower sends to the leader for one write.
+pub(crate) struct ForwardedWrite {
+    /// The encoded proposal.
+    pub(crate) proposal: Bytes,
+    /// The caller's credential, which the leader authenticates again.
+    pub(crate) credential: Credential,
+    /// The W3C trace context of the forwarding span; `None` if tracing is off.
+    pub(crate) traceparent: Option<String>,
+}
 
 impl ForwardItem {
     /// Encodes `write`; `id` identifies it within its stream.

@@ -27,7 +27,7 @@ impl Default for WatchLimits {
     fn default() -> Self {
         Self {
             total: limits::WATCHES.value,
-            per_principal: limits::WATCHES_OF_ONE.value,
+            per_principal: limits::WATCHES_PER_PRINCIPAL.value,
         }
     }
 }
@@ -37,7 +37,7 @@ impl WatchLimits {
     pub fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
         let (value, limit) = match exceeded {
             WatchLimitExceeded::Node => (self.total, limits::WATCHES),
-            WatchLimitExceeded::Principal => (self.per_principal, limits::WATCHES_OF_ONE),
+            WatchLimitExceeded::Principal => (self.per_principal, limits::WATCHES_PER_PRINCIPAL),
         };
         Limit { value, ..limit }
     }
@@ -110,7 +110,7 @@ mod tests {
         let permits = WatchPermits::default();
         let take =
             |number: usize| permits.try_acquire(&Principal::api_key(&format!("key-{number}")), WatchLimits::default());
-        let mut held: Vec<_> = (0..limits::WATCHES_OF_ONE.value)
+        let mut held: Vec<_> = (0..limits::WATCHES_PER_PRINCIPAL.value)
             .map(|_| take(0).expect("a place is free"))
             .collect();
         assert_eq!(take(0).err(), Some(WatchLimitExceeded::Principal));

@@ -78,12 +78,7 @@ impl EventFacts {
         }
     }
 
-    /// Renders the JSON body for `format`.
-    pub fn body(&self, format: WebhookFormat) -> Vec<u8> {
-        self.body_with_link(format, None)
-    }
-
-    /// Like `body`, but Slack and Teams messages link to the request in the console at origin `console`.
+    /// Renders the JSON body. Slack and Teams messages link to the request in the console at origin `console`.
     pub(crate) fn body_with_link(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
         let request = console.zip(self.request_id.as_deref());
         let link = request.map(|(console, id)| format!("{console}/ui/requests/{id}"));
@@ -196,7 +191,7 @@ mod tests {
     }
 
     fn body(actor: &str, format: WebhookFormat) -> Value {
-        serde_json::from_slice(&facts(actor).body(format)).expect("a body is JSON")
+        serde_json::from_slice(&facts(actor).body_with_link(format, None)).expect("a body is JSON")
     }
 
     #[test]
@@ -244,7 +239,7 @@ mod tests {
             ..facts("user:ada")
         };
         for format in [WebhookFormat::Generic, WebhookFormat::Slack, WebhookFormat::Teams] {
-            let text = String::from_utf8(sparse.body(format)).expect("UTF-8");
+            let text = String::from_utf8(sparse.body_with_link(format, None)).expect("UTF-8");
             assert!(!text.contains("null") && !text.contains("Version"), "{text}");
         }
     }
@@ -306,7 +301,7 @@ mod tests {
     fn long_actor_name_is_truncated() {
         let actor = "é".repeat(100_000);
         for format in [WebhookFormat::Slack, WebhookFormat::Teams] {
-            assert!(facts(&actor).body(format).len() < 20_000);
+            assert!(facts(&actor).body_with_link(format, None).len() < 20_000);
         }
     }
 }

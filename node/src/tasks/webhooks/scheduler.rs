@@ -25,7 +25,7 @@ pub type Target = (NamespacePath, TargetName);
 #[derive(Debug, Default)]
 pub struct DeliveryScheduler {
     /// Start time of each attempt in flight.
-    in_flight: BTreeMap<Target, Instant>,
+    pub(crate) in_flight: BTreeMap<Target, Instant>,
     backoffs: BTreeMap<Target, Backoff>,
 }
 
@@ -92,11 +92,6 @@ impl DeliveryScheduler {
                 },
             );
         }
-    }
-
-    /// Number of attempts in flight.
-    pub fn busy(&self) -> usize {
-        self.in_flight.len()
     }
 
     /// Number of targets whose last attempt failed.
@@ -220,6 +215,6 @@ mod tests {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let due = (0..500).map(|number| delivery(&format!("/n{number}"), "hook", number));
         assert_eq!(scheduler.start(due, now).len(), MAX_CONCURRENT_ATTEMPTS);
-        assert_eq!(scheduler.busy(), MAX_CONCURRENT_ATTEMPTS);
+        assert_eq!(scheduler.in_flight.len(), MAX_CONCURRENT_ATTEMPTS);
     }
 }

@@ -99,7 +99,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     })?;
     let exporter = AuditExporter {
         state: app.reader.state().clone(),
-        permits: Arc::clone(&app.audit_walks),
+        permits: Arc::clone(app.audit_permits()),
         scope,
         head,
         last: None,

@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
-use crate::raft::validate::Validator;
+use crate::validate::Validator;
 
 /// The actions that publish a version of a key. In other events, versions and digests are unchanged or refer to
 /// schemas, drafts or governance.
@@ -33,7 +33,7 @@ pub(super) async fn add(
     app: &App,
     page: Page<AuditEvent, AuditPosition>,
 ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
-    let validator = app.judge.clone();
+    let validator = app.validator().clone();
     app.read_blocking(move |view| {
         let loader = ValueLoader {
             view,

@@ -51,7 +51,7 @@ pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
     let first = verifier.chain.count();
     let end = head.count.min(first.saturating_add(limits::AUDIT_VERIFY.value as u64));
     while verifier.broken.is_none() && verifier.chain.count() < end {
-        let permit = app.audit_walks.acquire().await;
+        let permit = app.audit_permits().acquire().await;
         let head = head.clone();
         verifier = app
             .read_blocking(move |view| verifier.verify_batch(view, &head))

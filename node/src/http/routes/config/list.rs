@@ -65,7 +65,7 @@ pub(super) async fn list(
     let limit = ctx.page_limit()?;
     let with_values = ctx.flag("values")?;
     let (start, since) = start_position(ctx, namespace)?;
-    if since.is_some_and(|since| since > app.judge.applied().index) {
+    if since.is_some_and(|since| since > app.validator().applied().index) {
         // The previous page came from a node that is ahead of this one.
         app.read_barrier().await?;
     }
@@ -74,7 +74,7 @@ pub(super) async fn list(
         namespace: namespace.clone(),
         start,
         recursive: ctx.flag("recursive")?,
-        secrets: with_values.then(|| app.judge.secrets().clone()),
+        secrets: with_values.then(|| app.validator().secrets().clone()),
         prefix: ctx.parameter("prefix").unwrap_or("").to_owned(),
     };
     let page = app.read_blocking(move |view| {

@@ -17,9 +17,9 @@ use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
-use crate::raft::validate::ValidationError;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
+use crate::validate::ValidationError;
 
 /// The part of a namespace selected by the path's `:suffix`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,7 +135,7 @@ pub(super) async fn dry_run_schema(
     path: &NamespacePath,
     settings: &NamespaceSettings,
 ) -> Result<Response<Body>, Problem> {
-    let (validator, path) = (app.judge.clone(), path.clone());
+    let (validator, path) = (app.validator().clone(), path.clone());
     let schema = settings.governance.schema.clone();
     let breakage = tokio::task::spawn_blocking(move || validator.schema_impact(&path, schema.as_ref())).await;
     let breakage = breakage.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))?;

@@ -18,7 +18,8 @@ pub(super) fn for_caller(
     view: &SnapshotView<'_>,
     at: LogPosition,
     request: &PublishRequest,
-    (caller, is_kubernetes_login): (&AuthenticatedCaller, bool),
+    caller: &AuthenticatedCaller,
+    is_kubernetes_login: bool,
 ) -> Result<RefusalsView, ReadError> {
     let has_no_channel = is_kubernetes_login && request.review_stamp_binding().is_none();
     let denial = |decision| {

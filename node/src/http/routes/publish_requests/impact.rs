@@ -10,7 +10,7 @@ use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::changes;
-use crate::raft::validate::{MayRead, Validator};
+use crate::validate::{MayRead, Validator};
 
 /// Maximum number of indirect changes in a response.
 const MAX_LISTED: usize = 200;

@@ -111,7 +111,7 @@ impl Listing {
             before: self.before.as_ref(),
         };
         let mut budget = PageBudget {
-            items: limits::REQUESTS_LOOKED_AT.value,
+            items: limits::REQUESTS_SCANNED.value,
             bytes: MAX_READ_BYTES,
         };
         let cluster = view.cluster()?;

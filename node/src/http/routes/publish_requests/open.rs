@@ -9,7 +9,7 @@ use confman_core::access::Action;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
-use confman_core::publish_request::{KeyChange, Operation, RequestSpec, Terms};
+use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
 use http::header::LOCATION;
@@ -23,7 +23,7 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
-use crate::raft::validate::ValidationError;
+use crate::validate::ValidationError;
 
 /// Opens a publish request. Its changes are given directly, or computed from `reverts` or `restoreTo`.
 pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -32,7 +32,8 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let bytes = body::read(ctx, body).await?;
     body::expect_json(ctx.headers())?;
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
-    let incoming = write::begin(app, ctx, Body::from(bytes), Action::Submit, &submission.namespace).await?;
+    let terms = submission.terms();
+    let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Submit, &submission.namespace).await?;
     let mut expected_revision = submission.expected_revision;
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
@@ -51,11 +52,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         spec: RequestSpec {
             reason: submission.reason,
             on_behalf_of: submission.on_behalf_of,
-            terms: Terms {
-                undo_window: submission.undo_window,
-                auto_undo: submission.auto_undo,
-                publish_at: submission.publish_at,
-            },
+            terms,
             expected_revision,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
@@ -82,7 +79,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 /// Validates and applies the command against a snapshot of this node's state, without storing anything.
 async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
-    let (validator, state) = (app.judge.clone(), app.reader.state().clone());
+    let (validator, state) = (app.validator().clone(), app.reader.state().clone());
     let outcome = run_blocking(move || {
         validator.prepare(&mut command)?;
         Ok::<_, ValidationError>(state.read(|view| validator.dry_run(view, command))??)
@@ -115,6 +112,7 @@ fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         return Ok((body::parse_request(bytes)?, true));
     }
     let single: OpenRequestBody = body::parse_request(bytes)?;
+    let terms = single.terms();
     let change = KeyChangeBody {
         key: single.key,
         operation: single.operation,
@@ -131,10 +129,7 @@ fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         reason: single.reason,
         resubmits: single.resubmits,
         on_behalf_of: single.on_behalf_of,
-        undo_window: single.undo_window,
-        auto_undo: single.auto_undo,
-        publish_at: single.publish_at,
-        ..ChangeSetBody::new(single.namespace)
+        ..ChangeSetBody::new(single.namespace).with_terms(terms)
     };
     Ok((set, false))
 }

@@ -23,8 +23,8 @@ use serde::Serialize;
 
 use crate::auth::access::lineage;
 use crate::changes::{self, KeyDiff};
-use crate::raft::validate::MayRead;
 use crate::time::now;
+use crate::validate::MayRead;
 
 /// Builds the review details of `request` from one snapshot. `effect` is given for open requests that can change a
 /// view.

@@ -18,14 +18,13 @@ mod view_schemas;
 mod violations;
 mod warnings;
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use confman_core::access::Action;
 use confman_core::apply::dry_run;
 use confman_core::effect::Edit;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage};
+use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
 use confman_core::proposal::{Command, DeclareNamespace, DescribeEntry, Proposal, PutNamespace};
@@ -43,9 +42,9 @@ pub use self::schemas::{compile_with_references, own_schema_text};
 use self::spec::{http_reviewer, reject_plain_secrets};
 use self::verdict::validates_effective_views;
 use self::violations::Purpose;
-pub use self::warnings::{MayRead, layout};
+pub use self::warnings::layout;
 use crate::auth::access::lineage;
-pub use crate::compat::raft_validate::*;
+pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
@@ -57,6 +56,9 @@ const MAX_KEYS: usize = 10_000;
 const MAX_INLINE_KEYS: usize = 100;
 /// Maximum open requests checked in a schema dry run.
 const MAX_REQUESTS_CHECKED: usize = 1_000;
+
+/// Decides whether the recipient of a message may read a namespace, and so whether the message may name it.
+pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 
 /// Why a command could not be prepared for the log.
 #[derive(Debug, thiserror::Error)]
@@ -77,8 +79,8 @@ pub enum ValidationError {
 /// Validates commands against the schemas, and encrypts their secret values. Cheap to clone.
 #[derive(Clone)]
 pub struct Validator {
-    state: StateReader,
-    schemas: Arc<SchemaCache>,
+    pub(crate) state: StateReader,
+    pub(crate) schemas: Arc<SchemaCache>,
     secrets: Secrets,
     /// Set when running on an async worker, where expensive work fails with `TakesLong` instead of blocking it.
     is_inline: bool,
@@ -287,30 +289,27 @@ impl Validator {
         self.validate_write(view, &command.namespace, &edit, Some(&command.actor))
     }
 
-    /// In inline mode, fails with `TakesLong` if more than `MAX_INLINE_KEYS` keys must be read.
-    fn check_inline_key_limit(&self, keys: usize) -> Result<(), ValidationError> {
-        if self.is_inline && keys > MAX_INLINE_KEYS {
+    /// In inline mode, fails with `TakesLong` if the next step `is_expensive`.
+    fn defer_if(&self, is_expensive: bool) -> Result<(), ValidationError> {
+        if self.is_inline && is_expensive {
             return Err(ValidationError::TakesLong);
         }
         Ok(())
     }
 
-    /// In inline mode, fails with `TakesLong` if validating `object` would be expensive.
-    fn check_inline_cost(&self, schema_set: &SchemaSet, object: &NamespaceObject) -> Result<(), ValidationError> {
-        if self.is_inline && !schema_set.is_quick(object) {
-            return Err(ValidationError::TakesLong);
-        }
-        Ok(())
+    /// Like [`Self::defer_if`], but estimates the cost of validating `object`, and only in inline mode.
+    fn defer_if_slow(&self, schema_set: &SchemaSet, object: &NamespaceObject) -> Result<(), ValidationError> {
+        self.defer_if(self.is_inline && !schema_set.is_quick(object))
     }
 
-    /// Compiles the schemas that `namespaces` bind into one set.
+    /// Compiles the schemas that apply to the first namespace of `lineage` into one set.
     fn compile_schema_set(
         &self,
         view: &SnapshotView<'_>,
-        namespaces: &[&ConfigNamespace],
+        lineage: &[Arc<ConfigNamespace>],
     ) -> Result<SchemaSet, ValidationError> {
-        let mut compiled = Vec::with_capacity(namespaces.len());
-        for namespace in namespaces {
+        let mut compiled = Vec::new();
+        for namespace in schema_lineage(iter_lineage(lineage)) {
             let text = own_schema_text(view, namespace)?;
             compiled.extend(text.map(|text| self.compile_supported(view, &text)).transpose()?);
         }
@@ -319,23 +318,10 @@ impl Validator {
 
     /// Converts a value to the form that schemas validate, decrypting it if possible.
     fn schema_value(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> SchemaValue {
-        SchemaValue::from_value(&self.decrypted(namespace, key, value))
+        SchemaValue::from_value(&self.secrets.reveal(namespace, key, value))
     }
 
-    /// Decrypts `value`. Returns it unchanged if it is not encrypted or cannot be decrypted.
-    fn decrypted<'v>(
-        &self,
-        namespace: &NamespacePath,
-        key: &ConfigKey,
-        value: &'v ConfigValue,
-    ) -> Cow<'v, ConfigValue> {
-        let plaintext = value
-            .is_sealed()
-            .then(|| self.secrets.decrypt(KeyPath { namespace, key }, value));
-        plaintext.and_then(Result::ok).map_or(Cow::Borrowed(value), Cow::Owned)
-    }
-
-    /// Encrypts a value if its key is `encrypted`, or gives it a keyed digest if the key is only `sensitive`.
+    /// Protects `value` if the verdict marks its key as a secret.
     fn protect_secret(
         &self,
         namespace: &NamespacePath,
@@ -343,39 +329,23 @@ impl Validator {
         value: &mut ConfigValue,
         verdict: Option<&Verdict>,
     ) -> Result<(), ValidationError> {
-        let Some(rules) = verdict
-            .map(|verdict| verdict.rules_for(key))
-            .filter(|rules| rules.is_hidden())
-        else {
-            return Ok(());
-        };
-        let location = KeyPath { namespace, key };
-        let protected = if rules.encrypted {
-            self.secrets.encrypt(location, value.clone())
-        } else {
-            self.secrets.key_digest(value.clone())
-        };
-        *value = protected.map_err(|error| match error {
+        let Some(verdict) = verdict else { return Ok(()) };
+        let protected = self
+            .secrets
+            .protect(KeyPath { namespace, key }, value, verdict.rules_for(key));
+        protected.map_err(|error| match error {
             SecretError::NoKey => ValidationError::Refused(Rejection::NotSealed {
                 key: key.clone(),
                 is_stored: false,
             }),
-            SecretError::UnknownKey | SecretError::Damaged | SecretError::NoRandomness => {
-                ValidationError::Secret(error)
-            }
-        })?;
-        Ok(())
+            SecretError::UnknownKey | SecretError::Damaged | SecretError::NoRandomness => error.into(),
+        })
     }
 }
 
 /// Always `false` without an `actor`: the rejection then goes into an object's status or the log, and must not name
 /// descendants.
 fn may_read(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
-    actor.is_some_and(|actor| {
-        is_authorized(
-            iter_lineage(&lineage(view.namespaces(), path)),
-            actor,
-            Action::ReadPublished,
-        )
-    })
+    let lineage = || lineage(view.namespaces(), path);
+    actor.is_some_and(|actor| is_authorized(iter_lineage(&lineage()), actor, Action::ReadPublished))
 }

@@ -14,7 +14,7 @@ use confman_store::{ReadError, SnapshotView};
 
 use super::verdict::validates_effective_views;
 use super::violations::Purpose;
-use super::{ValidationError, Validator, may_read};
+use super::{MAX_INLINE_KEYS, ValidationError, Validator, may_read};
 
 impl Validator {
     /// Returns the verdict on a request that is being submitted.
@@ -25,7 +25,7 @@ impl Validator {
         spec: &RequestSpec,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError> {
-        self.check_inline_key_limit(spec.change_refs().filter(|change| change.value.is_none()).count())?;
+        self.defer_if(spec.change_refs().filter(|change| change.value.is_none()).count() > MAX_INLINE_KEYS)?;
         let stored = spec.change_refs().map(|change| stored_value(view, namespace, &change));
         let stored = stored.collect::<Result<Vec<_>, _>>()?;
         let values = spec.change_refs().zip(&stored).map(|(change, stored)| {
@@ -63,7 +63,7 @@ impl Validator {
         let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
             return Ok(None);
         };
-        self.check_inline_key_limit(request.effective_changes().count())?;
+        self.defer_if(request.effective_changes().count() > MAX_INLINE_KEYS)?;
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
         let may_read = |path: &NamespacePath| may_read(view, actor, path);

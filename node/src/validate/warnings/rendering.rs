@@ -85,7 +85,8 @@ struct RenderCheck<'a, 'v> {
 pub(super) fn warnings(
     view: &SnapshotView<'_>,
     effect: &Effect,
-    (puts, deleted): (&[WrittenValue<'_>], &[&ConfigKey]),
+    puts: &[WrittenValue<'_>],
+    deleted: &[&ConfigKey],
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, ReadError> {
     let namespace = effect.own().path();

@@ -178,7 +178,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             .into_iter()
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
-        self.validator.check_inline_cost(schema_set, object)?;
+        self.validator.defer_if_slow(schema_set, object)?;
         // Most changes are valid, which saves validating the previous view.
         violations.extend(if schema_set.violations(object).is_empty() {
             limit_violations(schema_set.transition_violations(&only_before, &only_after, keys))
@@ -235,8 +235,8 @@ impl Validator {
         after: &NamespaceObject,
         keys: &[&ConfigKey],
     ) -> Result<Vec<Violation>, ValidationError> {
-        self.check_inline_cost(schema_set, after)?;
-        self.check_inline_cost(schema_set, before)?;
+        self.defer_if_slow(schema_set, after)?;
+        self.defer_if_slow(schema_set, before)?;
         Ok(schema_set.validate_changes(before, after, keys.iter().copied()))
     }
 }

@@ -29,18 +29,16 @@ impl Validator {
     ) -> Result<Option<BTreeSet<NamespacePath>>, ValidationError> {
         let namespace = effect.own().path();
         let keys: BTreeSet<&ConfigKey> = effect.final_keys().iter().collect();
+        self.defer_if(!keys.is_empty())?;
         if keys.is_empty() {
             return Ok(None);
-        }
-        if self.is_inline {
-            return Err(ValidationError::TakesLong);
         }
         let stored = self.locks(state, namespace, keys.iter().copied())?;
         let (wider, narrower) = match edit {
             Edit::Values(_) => {
                 let mut new = FinalLocks::default();
                 for (key, value) in edit.new_values().filter(|(key, _)| keys.contains(key)) {
-                    new.add_key(key, &self.decrypted(namespace, key, value));
+                    new.add_key(key, &self.secrets.reveal(namespace, key, value));
                 }
                 (new, stored)
             }
@@ -69,17 +67,15 @@ impl Validator {
         started: Instant,
     ) -> Result<BTreeSet<NamespacePath>, ValidationError> {
         let mut merged = BTreeSet::new();
+        self.defer_if(!effect.merged_keys().is_empty())?;
         if effect.merged_keys().is_empty() {
             return Ok(merged);
-        }
-        if self.is_inline {
-            return Err(ValidationError::TakesLong);
         }
         let (namespace, new_values) = (effect.own().path(), edit.new_values().collect::<BTreeMap<_, _>>());
         for key in effect.merged_keys() {
             let old = state.live(namespace, key)?.and_then(|live| live.value);
             let [old, new] =
-                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.decrypted(namespace, key, it?)));
+                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.secrets.reveal(namespace, key, it?)));
             let changed = ChangedProperties::between(key, old.as_deref(), new.as_deref());
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
@@ -94,7 +90,7 @@ impl Validator {
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
                 if overriding
-                    .is_some_and(|it| changed.affects(view.path(), &self.decrypted(&origin.namespace, key, &it)))
+                    .is_some_and(|it| changed.affects(view.path(), &self.secrets.reveal(&origin.namespace, key, &it)))
                 {
                     merged.insert(view.path().clone());
                 }
@@ -113,7 +109,7 @@ impl Validator {
         let mut locks = FinalLocks::default();
         for key in keys {
             if let Some(value) = state.live(namespace, key)?.and_then(|live| live.value) {
-                locks.add_key(key, &self.decrypted(namespace, key, &value));
+                locks.add_key(key, &self.secrets.reveal(namespace, key, &value));
             }
         }
         Ok(locks)
@@ -137,7 +133,7 @@ impl Validator {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
                     // Any other value is a single property regardless of its contents, so it need not be decrypted.
                     let value = if may_merge(&version.key, value) {
-                        self.decrypted(namespace, &version.key, value)
+                        self.secrets.reveal(namespace, &version.key, value)
                     } else {
                         Cow::Borrowed(value)
                     };

@@ -103,17 +103,11 @@ async fn handle_frame(
         }
     }
     let mut sent = rejected.is_empty() || send_results(&responses, rejected).await;
-    let mut attempts = handler
-        .proposer
-        .append_forwarded(writes)
-        .ready_chunks(MAX_RESULTS_PER_FRAME);
-    let mut ids = ids.into_iter();
-    while sent && let Some(ready) = attempts.next().await {
-        let items = ids
-            .by_ref()
-            .take(ready.len())
-            .zip(ready)
-            .map(|(id, attempt)| encode_attempt(id, attempt));
+    let results = handler.proposer.append_forwarded(writes);
+    let (mut ids, mut results) = (ids.into_iter(), results.ready_chunks(MAX_RESULTS_PER_FRAME));
+    while sent && let Some(ready) = results.next().await {
+        let items = ids.by_ref().take(ready.len()).zip(ready);
+        let items = items.map(|(id, result)| encode_result(id, result));
         sent = send_results(&responses, items.collect()).await;
     }
 }
@@ -140,24 +134,21 @@ async fn send_results(responses: &mpsc::Sender<Result<Frame, Status>>, items: Ve
         .is_ok()
 }
 
-fn encode_attempt(id: u64, attempt: WriteAttempt) -> ForwardAnswer {
-    match attempt {
-        WriteAttempt::Answered(result) => encode_result(id, result),
+fn encode_result(id: u64, result: WriteAttempt) -> ForwardAnswer {
+    match result {
+        WriteAttempt::Answered(WriteResult { position, verdict }) => {
+            let verdict = Some(verdict);
+            ForwardAnswer {
+                id,
+                answer: Some(wire::encode_answer(&EntryResult { position, verdict })),
+                ..ForwardAnswer::default()
+            }
+        }
         WriteAttempt::NotLeader => encode_failure(id, ForwardFailure::NotLeader, String::new()),
         WriteAttempt::Overloaded => encode_failure(id, ForwardFailure::Overloaded, String::new()),
         WriteAttempt::StorageFull => encode_failure(id, ForwardFailure::StorageFull, String::new()),
         WriteAttempt::Unauthorized(detail) => encode_failure(id, ForwardFailure::Unauthorized, detail),
         WriteAttempt::Unknown(detail) => encode_failure(id, ForwardFailure::Unknown, detail),
-    }
-}
-
-fn encode_result(id: u64, WriteResult { position, verdict }: WriteResult) -> ForwardAnswer {
-    let verdict = Some(verdict);
-    ForwardAnswer {
-        id,
-        answer: Some(wire::encode_answer(&EntryResult { position, verdict })),
-        failure: ForwardFailure::Unspecified.into(),
-        detail: String::new(),
     }
 }
 

@@ -1,7 +1,6 @@
 //! Builds the `Verdict` on an edit: the schema violations in every affected view, and the state that they were computed
 //! from.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -67,9 +66,7 @@ impl Validator {
             }
         }
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
-        if self.is_inline && !(is_small && descendants.len() <= MAX_INLINE_DESCENDANTS) {
-            return Err(ValidationError::TakesLong);
-        }
+        self.defer_if(!is_small || descendants.len() > MAX_INLINE_DESCENDANTS)?;
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
             Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
@@ -83,10 +80,8 @@ impl Validator {
         };
         let schemas = ViewSchemas::new(self, state, &effect)?;
         if let Edit::Values(values) = edit {
-            set_rules(
-                &mut verdict,
-                schemas.key_rules(values.iter().map(|(key, _)| *key)).collect(),
-            );
+            let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));
+            set_rules(&mut verdict, rules.collect());
         }
         let started = Instant::now();
         let found = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
@@ -135,7 +130,7 @@ impl Validator {
             return Ok(true);
         }
         let Edit::Values(values) = edit else { return Ok(true) };
-        self.check_inline_key_limit(values.len())?;
+        self.defer_if(values.len() > MAX_INLINE_KEYS)?;
         for &(key, new) in values {
             let old = state.live(namespace, key)?.and_then(|live| live.value);
             if old.iter().chain(new).any(|value| may_merge(key, value))
@@ -163,7 +158,7 @@ impl Validator {
             return Ok(false);
         };
         let after = NamespaceObject::default().with_change(key, Some(self.schema_value(namespace, key, value)));
-        self.check_inline_cost(schema_set, &after)?;
+        self.defer_if_slow(schema_set, &after)?;
         Ok(schema_set.is_valid_for_any_previous(&after, key))
     }
 }
@@ -174,7 +169,5 @@ fn set_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
         return;
     }
     let marked = rules.into_iter().filter(|(_, rules)| *rules != KeyRules::default());
-    verdict.key_rules = marked
-        .map(|(key, rules)| (key.clone(), rules))
-        .collect::<BTreeMap<_, _>>();
+    verdict.key_rules = marked.map(|(key, rules)| (key.clone(), rules)).collect();
 }

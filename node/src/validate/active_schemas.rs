@@ -71,9 +71,8 @@ impl Validator {
         namespace: &NamespacePath,
     ) -> Result<Arc<ActiveSchemas>, ValidationError> {
         let lineage = lineage(view.namespaces(), namespace);
-        let namespaces: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
-        let schema_set = self.compile_schema_set(view, &namespaces)?;
-        let revisions = namespaces.iter().map(|from| (from.path.clone(), from.revision));
+        let schema_set = self.compile_schema_set(view, &lineage)?;
+        let revisions = schema_lineage(iter_lineage(&lineage)).map(|from| (from.path.clone(), from.revision));
         let found = Arc::new(ActiveSchemas {
             revisions: revisions.collect(),
             has_deprecations: schema_set.has_deprecated_keys(),

@@ -16,14 +16,6 @@ use confman_store::{ReadError, SnapshotView};
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// Compiles the schema in `text`, or returns it from the cache.
-    pub fn compile(&self, text: &str) -> Result<Arc<CompiledSchema>, Rejection> {
-        let compiled = self
-            .state
-            .read(|view| compile_with_references(&self.schemas, view, text));
-        compiled.map_err(|error| invalid_schema(&error))?
-    }
-
     /// Compiles `text`, and checks that the cluster version supports it. In inline mode, only uses the cache.
     pub(super) fn compile_supported(
         &self,

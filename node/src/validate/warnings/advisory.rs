@@ -139,15 +139,10 @@ impl Validator {
             merged: self.merged_descendants(state, &effect, edit, Instant::now())?,
             ..OverrideImpact::default()
         });
-        let (schemas, keys) = (
-            ViewSchemas::new(self, state, &effect)?,
-            edit.new_values().map(|(key, _)| key),
-        );
-        let unprotected = unprotected_descendant_warning(state, &effect, 0, may_read)?;
-        Ok(unprotected
-            .into_iter()
-            .chain(secret_in_descendant(&schemas, keys))
-            .collect())
+        let schemas = ViewSchemas::new(self, state, &effect)?;
+        let mut warnings = Vec::from_iter(unprotected_descendant_warning(state, &effect, 0, may_read)?);
+        warnings.extend(secret_in_descendant(&schemas, edit.new_values().map(|(key, _)| key)));
+        Ok(warnings)
     }
 
     /// Whether [`Self::write_warnings`] could return anything for a write to `namespace`. Does no disk I/O.
@@ -176,7 +171,7 @@ impl Validator {
         for ancestor in effect.own().layers().skip(1).map(|layer| &layer.path) {
             let locks = self.locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
-                if locks.locks_more_than(&FinalLocks::default(), key, &self.decrypted(namespace, key, value)) {
+                if locks.locks_more_than(&FinalLocks::default(), key, &self.secrets.reveal(namespace, key, value)) {
                     warnings.push(overridden_by_final_warning(key, ancestor));
                 }
             }

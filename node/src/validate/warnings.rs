@@ -20,14 +20,12 @@ use confman_formats::check_syntax;
 use confman_store::{ReadError, SnapshotView};
 
 pub use self::rendering::layout;
-use super::{ValidationError, Validator};
+use super::verdict::validates_effective_views;
+use super::{MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
 const MAX_NAMED: usize = 3;
-
-/// Decides whether the recipient of a message may read a namespace, and so whether the message may name it.
-pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 
 /// A key and its new value.
 struct WrittenValue<'a> {
@@ -111,7 +109,7 @@ impl Validator {
         };
         let verdict = verdict.get_or_insert_default();
         let mut warnings = self.deniable_warnings(view, edit, &effect, may_read)?;
-        if !super::validates_effective_views(view)? {
+        if !validates_effective_views(view)? {
             // Before effective views are validated, a deletion is not compared with the value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
             warnings.retain(|warning| written.contains(&warning.key));
@@ -150,8 +148,8 @@ impl Validator {
             let change = effect.own().key(key);
             let before = stored(change.and_then(KeyEffect::before))?;
             let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
-            let is_secret =
-                rules.is_none_or(|rules| rules.is_hidden()) || before.as_ref().is_some_and(Version::is_secret);
+            let is_secret_key = rules.is_none_or(|rules| rules.is_hidden());
+            let is_secret = is_secret_key || before.as_ref().is_some_and(Version::is_secret);
             let old = before
                 .as_ref()
                 .and_then(|it| ComparedValue::from_version(it, namespace));
@@ -165,14 +163,12 @@ impl Validator {
             };
             let put = WrittenValue {
                 key,
-                value: self.decrypted(namespace, key, value),
-                is_hidden: value.protection().is_some()
-                    || active
-                        .as_ref()
-                        .is_none_or(|it| it.schema_set.key_rules(key.as_str()).is_hidden()),
+                value: self.secrets.reveal(namespace, key, value),
+                is_hidden: value.protection().is_some() || is_secret_key,
             };
             if let Some(old) = old {
-                if old.origin.is_none() && has_same_content(&self.decrypted(namespace, key, old.value), &put.value) {
+                if old.origin.is_none() && has_same_content(&self.secrets.reveal(namespace, key, old.value), &put.value)
+                {
                     continue;
                 }
                 let new = ComparedValue {
@@ -184,7 +180,7 @@ impl Validator {
             warnings.extend(invalid_syntax(&put));
             puts.push(put);
         }
-        warnings.extend(rendering::warnings(view, effect, (&puts, &deleted), may_read)?);
+        warnings.extend(rendering::warnings(view, effect, &puts, &deleted, may_read)?);
         Ok(warnings)
     }
 }

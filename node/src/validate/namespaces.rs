@@ -5,9 +5,7 @@ use std::sync::Arc;
 use confman_core::access::Action;
 use confman_core::effect::{Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::namespace::{
-    ConfigNamespace, Governance, SchemaBinding, grants_new_right, iter_lineage, schema_lineage,
-};
+use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
@@ -41,9 +39,8 @@ impl Validator {
     ) -> Result<SchemaImpact, ValidationError> {
         self.state.read(|view| {
             let lineage = lineage_with_schema(view, path, schema)?;
-            let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
             Ok(SchemaImpact {
-                live: self.live_violations(view, path, &self.compile_schema_set(view, &owners)?)?,
+                live: self.live_violations(view, path, &self.compile_schema_set(view, &lineage)?)?,
                 requests: self.broken_requests(view, path, &lineage)?,
             })
         })
@@ -104,12 +101,8 @@ impl Validator {
         schema: Option<&SchemaBinding>,
     ) -> Result<Vec<Warning>, ValidationError> {
         let lineage = lineage_with_schema(view, path, schema)?;
-        let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
-        let plain = plain_secrets::find(
-            view,
-            &validated_layers(view, path)?,
-            &self.compile_schema_set(view, &owners)?,
-        )?;
+        let layers = validated_layers(view, path)?;
+        let plain = plain_secrets::find(view, &layers, &self.compile_schema_set(view, &lineage)?)?;
         Ok(plain.iter().map(PlainSecret::warning).collect())
     }
 
@@ -133,9 +126,7 @@ impl Validator {
             return Ok(());
         }
         let schema_set = self.schemas_in(view, &parent.path)?;
-        if schema_set.has_secrets() && self.is_inline {
-            return Err(ValidationError::TakesLong);
-        }
+        self.defer_if(schema_set.has_secrets())?;
         let layers = layers(view.namespaces(), &parent.path);
         if let Some((owner, key)) =
             plain_secrets::find_unprotected(view, &layers, &schema_set, KeyRules::is_hidden)?.first()

@@ -1,0 +1,179 @@
+//! Checks that a credential may issue a command, and binds a forwarded command to the caller that it authenticates.
+
+use confman_core::login::{self, LoginToken};
+use confman_core::principal::Actor;
+use confman_core::proposal::Command;
+
+use super::authenticator::{Authenticator, LoginError};
+use super::credential::Credential;
+use crate::time::now;
+
+/// Why a credential may not issue a command.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CredentialError {
+    /// Authentication failed.
+    #[error(transparent)]
+    Login(#[from] LoginError),
+    /// The operator sent a user's command, or a user sent an operator's command.
+    #[error("this kind of credential does not allow this command")]
+    WrongKind,
+    /// A Kubernetes login sent a command that must come through a Kubernetes object.
+    #[error(
+        "a Kubernetes login covers reads, drafts and administration; submit, review and publish through Kubernetes, with \
+         kubectl confman"
+    )]
+    KubernetesOnly,
+}
+
+impl Credential {
+    /// Rejects a command that a Kubernetes login may not send.
+    pub fn check_permits(&self, command: &Command) -> Result<(), CredentialError> {
+        if self.login_token().is_some() && !login::permits(command) {
+            return Err(CredentialError::KubernetesOnly);
+        }
+        Ok(())
+    }
+
+    /// Authenticates this credential and replaces the actor of `command` with the result, keeping only its IP address.
+    pub async fn authenticate(
+        &self,
+        authenticator: &Authenticator,
+        mut command: Command,
+    ) -> Result<Command, CredentialError> {
+        self.check_permits(&command)?;
+        if let Some(text) = self.login_token() {
+            // The HTTP request that the proof covers stayed on the forwarding node, so only check that the token is
+            // fresh.
+            let fresh = LoginToken::parse(text).and_then(|token| token.check_fresh(now()));
+            fresh.map_err(LoginError::from)?;
+        }
+        match (self, command.caller_mut()) {
+            (Self::Courier, None) => {}
+            (Self::Courier, Some(_)) | (_, None) => return Err(CredentialError::WrongKind),
+            (_, Some(actor)) => {
+                let verified = authenticator.authenticate(self).await?;
+                *actor = Actor {
+                    ip: actor.ip.take(),
+                    ..verified.login.clone()
+                };
+            }
+        }
+        Ok(command)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use confman_core::digest::Digest;
+    use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+    use confman_core::namespace::Claim;
+    use confman_core::principal::Principal;
+    use confman_core::proposal::{
+        AuthenticatedReview, Precondition, PutEntry, ReleaseNamespace, Review, ReviewRequest,
+    };
+    use confman_core::value::ConfigValue;
+
+    use super::*;
+    use crate::auth::api_keys::{ApiKeys, KeyError, generate};
+    use crate::auth::source::FixedAuthSource;
+
+    fn put(actor: Actor) -> Command {
+        Command::PutEntry(PutEntry {
+            actor,
+            namespace: NamespacePath::root(),
+            key: ConfigKey::parse("colour").expect("a key"),
+            value: ConfigValue::from_text("blue").expect("a value"),
+            expected: Precondition::Any,
+            verdict: None,
+        })
+    }
+
+    fn release() -> Command {
+        Command::ReleaseNamespace(ReleaseNamespace {
+            path: NamespacePath::root(),
+            claim: Claim {
+                kubernetes_namespace: "confman".to_owned(),
+                name: "root".to_owned(),
+                uid: "uid".to_owned(),
+            },
+        })
+    }
+
+    fn authenticator_with_key(key: &str) -> Authenticator {
+        let keys = ApiKeys::fixed([("reader", key)]);
+        Authenticator::with_proxy(keys, Arc::new(FixedAuthSource::default()), 20, None)
+    }
+
+    #[tokio::test]
+    async fn api_key_overrides_claimed_actor() {
+        let key = generate("test").expect("randomness is there");
+        let credential = Credential::ApiKey(key.as_str().into());
+        let ip = Some("10.0.0.1".to_owned());
+        let claimed = Actor {
+            principal: Principal::user("root"),
+            groups: [Principal::group("admins")].into(),
+            ip: ip.clone(),
+        };
+        let expected = Actor {
+            ip,
+            ..Actor::new(Principal::api_key("reader"))
+        };
+        let named = credential
+            .authenticate(&authenticator_with_key(&key), put(claimed))
+            .await;
+        assert_eq!(named, Ok(put(expected)));
+        let other = generate("test").expect("randomness is there");
+        let reader = put(Actor::new(Principal::api_key("reader")));
+        let unknown = Err(CredentialError::Login(LoginError::Key(KeyError::Unknown)));
+        assert_eq!(
+            credential.authenticate(&authenticator_with_key(&other), reader).await,
+            unknown
+        );
+        assert!(!format!("{credential:?}").contains(&key), "credentials are not logged");
+    }
+
+    #[tokio::test]
+    async fn kubernetes_login_cannot_review_or_write_directly() {
+        let authenticator = authenticator_with_key(&generate("test").expect("randomness is there"));
+        let actor = Actor::new(Principal::user("bob"));
+        let review = ReviewRequest {
+            request_id: RequestId::parse("request-1").expect("an id"),
+            review: Review::Authenticated(AuthenticatedReview {
+                actor: actor.clone(),
+                digest: Digest::of(b""),
+                comment: None,
+            }),
+            verdict: None,
+        };
+        for command in [
+            Command::ApproveRequest(review.clone()),
+            Command::RejectRequest(review.clone()),
+            Command::PublishApproved(review),
+            put(actor),
+        ] {
+            let login = Credential::Bearer("confman-login.a.b".into());
+            let rejected = login.authenticate(&authenticator, command).await;
+            assert_eq!(rejected, Err(CredentialError::KubernetesOnly));
+        }
+    }
+
+    #[tokio::test]
+    async fn credential_kind_must_match_command_kind() {
+        let key = generate("test").expect("randomness is there");
+        let authenticator = authenticator_with_key(&key);
+        let reader = put(Actor::new(Principal::api_key("reader")));
+        let operator = Credential::Courier;
+        assert_eq!(operator.authenticate(&authenticator, release()).await, Ok(release()));
+        let wrong = Err(CredentialError::WrongKind);
+        assert_eq!(operator.authenticate(&authenticator, reader).await, wrong);
+        for credential in [
+            Credential::ApiKey(key.into()),
+            Credential::Bearer("a.b.c".into()),
+            Credential::ClientCertificate(Arc::new([])),
+        ] {
+            assert_eq!(credential.authenticate(&authenticator, release()).await, wrong);
+        }
+    }
+}
