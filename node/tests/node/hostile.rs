@@ -193,7 +193,7 @@ fn add_schema_cases(table: &mut CaseTable) {
     for (description, schema) in [
         (
             "a schema from elsewhere",
-            json!({"$ref": "https://example.com/schema.json"}),
+            json!({"$ref": "https://schemas.invalid/schema.json"}),
         ),
         ("a schema from a file", json!({"$ref": "file:///etc/passwd"})),
         ("a schema that is itself", json!({"$ref": "#"})),

@@ -80,6 +80,26 @@ async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
     send(&sender, &url(&receiver)).await
 }
 
+/// Reruns the test `name` in a network namespace that has only loopback, so that no attempt can reach a real host, even
+/// if the address rules regress. Returns `false` inside that namespace, where the test must go on.
+///
+/// Such tests start with `netns_`, by which `e2e/scripts/test` skips them where user namespaces are missing.
+fn rerun_in_empty_netns(name: &str) -> bool {
+    const ISOLATED: &str = "CONFMAN_TEST_ISOLATED";
+    if std::env::var_os(ISOLATED).is_some() {
+        return false;
+    }
+    // Loopback starts down, and a receiver could then not notice a connection.
+    let script = r#"ip link set lo up && exec "$0" "$@""#;
+    let mut command = std::process::Command::new("unshare");
+    command.args(["--map-root-user", "--net", "sh", "-c", script]);
+    command.arg(std::env::current_exe().expect("the test has a path"));
+    let output = command.arg(name).env(ISOLATED, "1").output().expect("unshare runs");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(stdout.contains("ok. 1 passed"), "{output:?}");
+    true
+}
+
 fn failed(cause: FailureCause) -> DeliveryResult {
     DeliveryResult::Failed { cause }
 }
@@ -200,7 +220,10 @@ async fn endless_response_is_cut_off() {
 }
 
 #[tokio::test]
-async fn name_resolving_to_internal_address_is_forbidden() {
+async fn netns_name_resolving_to_internal_address_is_forbidden() {
+    if rerun_in_empty_netns("netns_name_resolving_to_internal_address_is_forbidden") {
+        return;
+    }
     let receiver = Receiver::tls(Behaviour::status(200, "")).await;
     let inside: [&[&str]; 9] = [
         &["127.0.0.1"],
@@ -234,19 +257,8 @@ async fn plain_http_is_allowed_only_in_dev_mode() {
 }
 
 #[tokio::test]
-async fn an_allowed_network_is_connected_to() {
-    // Rerun this test, by name, in an empty network namespace, so that the attempt cannot reach a real host.
-    const ISOLATED: &str = "CONFMAN_TEST_ISOLATED";
-    if std::env::var_os(ISOLATED).is_none() {
-        let mut command = std::process::Command::new("unshare");
-        command.args(["--map-root-user", "--net"]).env(ISOLATED, "1");
-        command.arg(std::env::current_exe().expect("the test has a path"));
-        let output = command.arg("an_allowed_network_is_connected_to").output();
-        let output = output.expect("unshare runs");
-        assert!(
-            String::from_utf8_lossy(&output.stdout).contains("1 passed"),
-            "{output:?}"
-        );
+async fn netns_allowed_private_network_is_dialled() {
+    if rerun_in_empty_netns("netns_allowed_private_network_is_dialled") {
         return;
     }
     let rules = AddressRules {
