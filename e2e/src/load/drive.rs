@@ -169,12 +169,9 @@ async fn run_client<C: Client>(
             }
             Err(error) => {
                 measured.failures += 1;
-                measured.first_failure.get_or_insert_with(|| format!("{error:#}"));
+                let first = measured.first_failure.get_or_insert_with(|| format!("{error:#}"));
                 // Give up eventually, so that a server that rejects instantly does not cause a busy loop.
-                anyhow::ensure!(
-                    measured.failures < 1_000,
-                    "a client failed 1,000 times, first: {error:#}"
-                );
+                anyhow::ensure!(measured.failures < 1_000, "a client failed 1,000 times, first: {first}");
             }
         }
     }
@@ -212,6 +209,21 @@ mod tests {
         assert_eq!((measured.operations, measured.failures), (200, 100));
         assert_eq!(measured.first_failure.as_deref(), Some("three"));
         Ok(())
+    }
+
+    struct AlwaysFails;
+
+    impl Client for AlwaysFails {
+        async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
+            anyhow::bail!("error {sequence}")
+        }
+    }
+
+    #[tokio::test]
+    async fn drive_gives_up_with_first_error() {
+        let plan = Plan::fixed_count(1, 2_000, Duration::from_mins(1));
+        let error = drive(plan, vec![AlwaysFails], 0).await.expect_err("it gives up");
+        assert_eq!(error.to_string(), "a client failed 1,000 times, first: error 0");
     }
 
     struct SlowClient;
