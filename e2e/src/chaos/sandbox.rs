@@ -10,7 +10,7 @@ use tokio::process::Child;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Each binary that a run needs, with the Debian package that provides it.
-const REQUIRED_BINARIES: [(&str, &str); 12] = [
+const REQUIRED_BINARIES: [(&str, &str); 14] = [
     ("ip", "iproute2"),
     ("tc", "iproute2"),
     ("nft", "nftables"),
@@ -19,6 +19,8 @@ const REQUIRED_BINARIES: [(&str, &str); 12] = [
     ("mkfs.ext4", "e2fsprogs"),
     ("mount", "mount"),
     ("umount", "mount"),
+    ("df", "coreutils"),
+    ("fallocate", "util-linux"),
     ("unshare", "util-linux"),
     ("nsenter", "util-linux"),
     ("setpriv", "util-linux"),
