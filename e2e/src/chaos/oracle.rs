@@ -13,25 +13,24 @@ use std::fmt;
 use super::history::{Operation, group_by_key};
 pub use crate::compat::chaos_oracle::*;
 
-/// The guarantee that was violated. I1, I2 and so on are invariant numbers; `node/sim/src/invariants` checks most of
-/// them too.
+/// The guarantee that was violated. `node/sim/src/invariants` checks most of them too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ViolationKind {
-    /// An acknowledged write is missing (I1).
+    /// An acknowledged write is missing.
     LostWrite,
-    /// The versions of a key are not 1, 2, 3 … in log order (I5).
+    /// The versions of a key are not 1, 2, 3 … in log order.
     VersionGap,
-    /// Two writes were acknowledged with the same version, or a write with a version other than its stored one (I5).
+    /// Two writes were acknowledged with the same version, or a write with a version other than its stored one.
     DuplicatedVersion,
     /// A value exists that no client wrote.
     Phantom,
-    /// A rejected write was applied (I11).
+    /// A rejected write was applied.
     RefusedWriteHappened,
-    /// A write was ordered before one that had been acknowledged before it was sent (I2).
+    /// A write was ordered before one that had been acknowledged before it was sent.
     WritesReordered,
-    /// A linearizable read returned data older than what was acknowledged or read before it was sent (I2).
+    /// A linearizable read returned data older than what was acknowledged or read before it was sent.
     StaleRead,
-    /// A read returned a value whose write had not been sent yet (I2).
+    /// A read returned a value whose write had not been sent yet.
     ReadFromTheFuture,
     /// A read returned a version that does not exist, or the wrong value for its version.
     WrongValue,
@@ -41,15 +40,15 @@ pub enum ViolationKind {
     IndexWentBack,
     /// No sequential order of the operations explains the responses.
     NotLinearizable,
-    /// Divergence: two nodes have different states at the same index (I4).
+    /// Divergence: two nodes have different states at the same index.
     ReplicasDiffer,
-    /// The audit trail does not verify, or does not match the accepted changes (I9).
+    /// The audit trail does not verify, or does not match the accepted changes.
     AuditBroken,
     /// A change has a timestamp in the future: a leader with a wrong clock accepted a write.
     TimeRanAhead,
-    /// A watch did not deliver each change exactly once and in order (I10).
+    /// A watch did not deliver each change exactly once and in order.
     WatchBroken,
-    /// The state changed across a restart of all nodes (I12).
+    /// The state changed across a restart of all nodes.
     RestartChangedState,
     /// A node kept running after a disk sync failed.
     SurvivedFailedSync,
