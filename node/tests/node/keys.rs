@@ -20,12 +20,6 @@ async fn setup() -> DevNode {
 }
 
 impl DevNode {
-    /// Returns a client that authenticates as the dev-mode user `name`.
-    fn user(&self, name: &str) -> ApiClient {
-        let people = confman_node::cli::dev::DevUsers::load(self.dir.path()).expect("the people are there");
-        self.api.with_token(&people.token(name))
-    }
-
     /// Issues an API key and returns its secret.
     async fn issue(&self, name: &str, scope: Value, expires_at: Option<Timestamp>) -> String {
         let body = json!({"name": name, "environment": "test", "scope": scope, "expiresAt": expires_at});

@@ -27,6 +27,12 @@ impl DevNode {
         Self { dir, node, key, api }
     }
 
+    /// Returns a client that authenticates as the dev-mode user `name`.
+    pub(crate) fn user(&self, name: &str) -> ApiClient {
+        let people = confman_node::cli::dev::DevUsers::load(self.dir.path()).expect("the people are there");
+        self.api.with_token(&people.token(name))
+    }
+
     /// Creates a namespace with the given governance. The API key is a publisher there by inheritance from `/`.
     pub(crate) async fn create_namespace(&self, path: &str, governance: Value) {
         let body = json!({"path": path, "settings": {"governance": governance}});
@@ -244,18 +250,17 @@ async fn rollback_creates_new_version_with_old_value() {
     );
     assert_eq!(deleted.json().get("digest"), None, "nothing is there to be named");
     dev.api.get("/config/word").await.assert_status(404);
-    let rollback = dev
-        .api
-        .post("/rollback/word", json!({"toVersion": 1, "comment": "oops"}))
-        .await;
-    assert!(matches!(rollback.status, 200 | 202), "{}", rollback.text);
-    if rollback.status == 200 {
-        let read = dev.api.get("/config/word").await;
-        assert_eq!(
-            (&read.json()["value"], &read.json()["version"]),
-            (&json!("one"), &json!(4))
-        );
-    }
+    // A rollback is reviewed unless the workflow makes it instant, even where direct writes are allowed.
+    let body = json!({"toVersion": 1, "comment": "oops"});
+    let rollback = dev.user("ada").post("/rollback/word", body).await;
+    rollback.assert_status(202);
+    dev.api.get("/config/word").await.assert_status(404);
+    let request = rollback.json();
+    let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an id"));
+    let approved = dev.user("bob").post(&path, json!({"digest": request["digest"]})).await;
+    assert_eq!(approved.json()["state"], "Published", "{}", approved.text);
+    let read = dev.api.get("/config/word").await.json();
+    assert_eq!((&read["value"], &read["version"]), (&json!("one"), &json!(4)));
     let unknown = dev.api.post("/rollback/word", json!({"toVersion": 17})).await;
     unknown.assert_status(404);
 }
