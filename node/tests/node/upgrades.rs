@@ -77,7 +77,7 @@ async fn assert_no_divergence(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn the_release_upgrades_and_rolls_back_without_divergence() {
+async fn previous_release_upgrades_and_rolls_back_without_divergence() {
     let (released, release) = released_node();
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
     let mut cluster = Cluster::prepare(settings);
@@ -125,7 +125,7 @@ async fn assert_prompt_transfer(cluster: &Cluster, from: u8, to: u8) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn the_release_transfers_leadership_without_waiting_for_a_lease() {
+async fn previous_release_transfers_leadership_without_waiting_for_a_lease() {
     let (released, _) = released_node();
     let mut cluster = Cluster::prepare(Settings::nodes(3));
     // The longest timeout allowed, so that a slow machine causes no other election.
@@ -168,7 +168,7 @@ async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) 
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn the_release_accepts_change_sets_after_version_raise() {
+async fn previous_release_accepts_change_sets_after_version_raise() {
     let (released, release) = released_node();
     let tokens = TokenIssuer::new();
     let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes().early_snapshots());

@@ -72,7 +72,7 @@ fn seeds() -> Range<u64> {
 }
 
 #[test]
-fn every_effective_value_is_approved_and_no_step_adds_a_violation() {
+fn random_histories_preserve_approval_and_schemas() {
     let (seeds, mut counts) = (seeds(), Counts::new());
     for seed in seeds.clone() {
         for (case, count) in Generator::run(seed) {
