@@ -1,11 +1,9 @@
-//! The subcommands, one module each, and their dispatch. Commands normally go through Kubernetes; `direct` runs some of
-//! them against the nodes' HTTP API alone.
+//! The subcommands and their dispatch. Those that can work without Kubernetes ask `backend` which mode to use.
 
 mod audit;
 mod compare;
 mod decide;
 mod diff;
-mod direct;
 mod doctor;
 mod edit;
 mod explain;
@@ -23,18 +21,14 @@ mod status;
 mod submit;
 mod tree;
 mod ui;
-mod undo;
 mod watch;
 mod whoami;
-mod withdraw;
 
 use clap::Subcommand;
 
-use self::decide::DecisionArgs;
-use self::direct::Target;
+use self::decide::{DecisionArgs, undo, withdraw};
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::NodeConnection;
 use crate::outcome::Decision;
 use crate::output::Format;
 
@@ -99,35 +93,19 @@ pub(crate) enum Command {
     Doctor,
 }
 
-/// Runs `command` in direct mode if that applies, otherwise through Kubernetes.
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
     let connection = || Connection::open(&options);
     if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
         return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
     }
-    if let Some(result) = Box::pin(run_direct(&options, &command)).await {
-        return result;
-    }
     match command {
         Command::Status => status::run(&connection()?).await,
-        Command::Get(args) => get::run(&connection()?, &args).await,
         Command::Tree(args) => tree::run(&connection()?, &args).await,
         Command::Diff(args) => Box::pin(diff::run(&connection()?, &args)).await,
         Command::Compare(args) => Box::pin(compare::run(&connection()?, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
         Command::Promote(args) => Box::pin(promote::run(&connection()?, &args)).await,
         Command::Resubmit(args) => resubmit::run(&connection()?, &args).await,
-        // These commands can also work without Kubernetes.
-        Command::Render(args) => Box::pin(render::run(&options, &args)).await,
-        Command::Import(args) => Box::pin(import::run(&options, &args)).await,
-        Command::Export(args) => Box::pin(export::run(&options, &args)).await,
-        Command::Submit(args) => submit::run(&connection()?, &args).await,
-        Command::Review(args) => review::run(&connection()?, &args).await,
-        Command::Approve(args) => decide::run(&connection()?, &args, Decision::Approve).await,
-        Command::Reject(args) => decide::run(&connection()?, &args, Decision::Reject).await,
-        Command::Publish(args) => decide::run(&connection()?, &args, Decision::Publish).await,
-        Command::Withdraw(args) => withdraw::run(&connection()?, &args).await,
-        Command::Undo(args) => undo::run(&connection()?, &args.decision).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
         Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
@@ -136,52 +114,19 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Explain(args) => explain::run(&connection()?, &args).await,
         Command::Watch(args) => watch::run(&connection()?, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
-        Command::Whoami => whoami::run(&connection()?).await,
         Command::Doctor => doctor::run(&connection()?).await,
+        // These commands can also work without Kubernetes.
+        Command::Render(args) => Box::pin(render::run(&options, &args)).await,
+        Command::Import(args) => Box::pin(import::run(&options, &args)).await,
+        Command::Export(args) => Box::pin(export::run(&options, &args)).await,
+        Command::Get(args) => Box::pin(get::run(&options, &args)).await,
+        Command::Whoami => Box::pin(whoami::run(&options)).await,
+        Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
+        Command::Review(args) => Box::pin(review::run(&options, &args)).await,
+        Command::Approve(args) => decide::run(&options, args.to_input(Decision::Approve)).await,
+        Command::Reject(args) => decide::run(&options, args.to_input(Decision::Reject)).await,
+        Command::Publish(args) => decide::run(&options, args.to_input(Decision::Publish)).await,
+        Command::Withdraw(args) => decide::run(&options, args.to_input()).await,
+        Command::Undo(args) => decide::run(&options, args.decision.to_input(Decision::Undo)).await,
     }
-}
-
-/// Runs `command` against the nodes alone. Returns `None` if it should go through Kubernetes instead.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "the other commands need Kubernetes, or select the mode themselves"
-)]
-async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), Failure>> {
-    let require_direct = async |target| direct::should_use(options, target).await.then_some(());
-    let input = match command {
-        Command::Approve(args) => args.to_input(Decision::Approve),
-        Command::Reject(args) => args.to_input(Decision::Reject),
-        Command::Publish(args) => args.to_input(Decision::Publish),
-        Command::Withdraw(args) => args.to_input(),
-        Command::Undo(args) => args.decision.to_input(Decision::Undo),
-        Command::Review(args) => {
-            let name = args.name.as_deref();
-            require_direct(name.map_or(Target::Any, Target::Request)).await?;
-            return Some(direct::review::show(options, name, args.all).await);
-        }
-        Command::Submit(args) => {
-            require_direct(Target::Location(&args.change.key)).await?;
-            return Some(direct::submit(options, args).await);
-        }
-        Command::Get(args) => {
-            let location = args.location.as_deref();
-            require_direct(location.map_or(Target::Any, Target::Location)).await?;
-            let show_value = async {
-                get::show(
-                    options,
-                    &NodeConnection::direct(options)?,
-                    &direct::parse_location(location.unwrap_or("/"))?,
-                )
-                .await
-            };
-            return Some(show_value.await);
-        }
-        Command::Whoami => {
-            require_direct(Target::Any).await?;
-            return Some(async { whoami::show(options, &NodeConnection::direct(options)?).await }.await);
-        }
-        _ => return None,
-    };
-    require_direct(input.name.map_or(Target::Any, Target::Request)).await?;
-    Some(direct::review::decide(options, input).await)
 }

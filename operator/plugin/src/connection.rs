@@ -9,8 +9,8 @@ use clap::builder::FalseyValueParser;
 use confman_api::causes::with_causes;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use k8s_openapi::NamespaceResourceScope;
-use kube::api::ListParams;
-use kube::{Api, Client, Config, Resource};
+use kube::api::{DeleteParams, ListParams, Preconditions};
+use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -206,6 +206,18 @@ impl Connection {
                 self.namespace
             ))
         })
+    }
+
+    /// Deletes a request that the cluster has not accepted. If it is accepted meanwhile, the deletion withdraws it.
+    pub(crate) async fn delete_request(&self, object: &PublishRequest) -> Result<(), Failure> {
+        let params = DeleteParams::default().preconditions(Preconditions {
+            uid: object.uid(),
+            resource_version: None,
+        });
+        let name = object.name_any();
+        let deleted = self.api::<PublishRequest>().delete(&name, &params).await;
+        deleted.map_err(|error| kube_failure(&format!("delete {name}"), &error))?;
+        Ok(())
     }
 
     pub(crate) async fn get_config_namespace(&self, name: &str) -> Result<ConfigNamespace, Failure> {

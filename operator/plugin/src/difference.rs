@@ -10,21 +10,15 @@ use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
 use confman_translate::{changes, inheritance};
-use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::value::RawValue;
 
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, parse_value};
-use crate::request::{
-    DigestCheck, approvers_clause, colorize_diff, effective_text, format_approvals, format_fields, format_operations,
-    format_target, hold_reason, is_final, outdated_message, request_age, requester, state_name, undo_summary,
-    verify_digest,
-};
+use crate::request::{DigestCheck, colorize_diff, effective_text, format_fields, is_final, verify_digest};
 use crate::table::WAITING;
 use crate::text::sanitize;
-use crate::warnings;
 
 /// The diff of a publish request, as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,10 +69,20 @@ impl RequestDiff {
         }
     }
 
+    /// Returns the diff that the nodes computed; empty if they sent none.
+    pub(crate) fn from_response(request: &PublishRequestView) -> Self {
+        let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+        Self {
+            text: diff.map(changes::render_full).unwrap_or_default(),
+            effective: inheritance::effective_lines(request),
+            truncation_reason: None,
+        }
+    }
+
     /// Returns the diff that undoing this change would apply.
     pub(crate) fn inverse(self) -> Self {
         Self {
-            text: undo_text(&self.text),
+            text: format!("The undo makes this change:\n{}", changes::inverse(&self.text)),
             effective: Vec::new(),
             ..self
         }
@@ -90,11 +94,6 @@ impl RequestDiff {
         let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", sanitize(why)));
         colorize_diff(&self.text) + &effective_text(&self.effective) + &missing.unwrap_or_default()
     }
-}
-
-/// Returns the inverse of the diff `text`, under an undo heading.
-pub(crate) fn undo_text(text: &str) -> String {
-    format!("The undo makes this change:\n{}", changes::inverse(text))
 }
 
 pub(crate) fn status_effective_lines(object: &PublishRequest) -> &[String] {
@@ -209,46 +208,6 @@ pub(crate) async fn impact_line(
     format_fields([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
 }
 
-/// Renders a request for a reviewer, with the diff last.
-pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &RequestDiff, now: Timestamp) -> String {
-    let spec = &object.spec;
-    let status = object.status.clone().unwrap_or_default();
-    let operation = match spec.to_version {
-        Some(version) => format!("{} to version {version}", spec.operation),
-        None => format_operations(spec),
-    };
-    let value = translate::request_spec(spec)
-        .ok()
-        .filter(|spec| !spec.is_set())
-        .and_then(|spec| spec.value);
-    let value_type = value.map(|value| value.value_type().to_string());
-    let terms = translate::terms::effective(object)
-        .ok()
-        .and_then(translate::terms::describe);
-    let undo = undo_summary(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?)));
-    let text = format_fields([
-        ("Request", object.name_any()),
-        ("Key", format_target(path, spec)),
-        ("Operation", operation),
-        ("Type", value_type.unwrap_or_default()),
-        ("State", state_name(object).to_owned()),
-        ("Waiting", hold_reason(&status).unwrap_or_default().to_owned()),
-        ("Undo", undo.unwrap_or_default()),
-        ("Outdated", outdated_message(&status).unwrap_or_default().to_owned()),
-        (
-            "Requested by",
-            format!("{}, {} ago", requester(object), request_age(object, now)),
-        ),
-        ("On behalf of", spec.on_behalf_of.join(", ")),
-        ("Reason", spec.reason.clone().unwrap_or_default()),
-        ("Terms", terms.unwrap_or_default()),
-        ("Approvals", format_approvals(&status) + &approvers_clause(&status)),
-        ("Digest", status.digest.clone().unwrap_or_default()),
-    ]);
-    // Warnings follow the diff, which may be long, so that they appear next to the prompt.
-    text + "\n" + &difference.render() + &warnings::render(&warnings::from_object(object))
-}
-
 /// Formats a structured diff as one block per changed JSON pointer, with the old and new value.
 pub(crate) fn format_unified(diff: &DiffView) -> String {
     let mut text = String::new();
@@ -297,22 +256,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::request::{example, table};
-
-    #[test]
-    fn review_shows_all_fields_and_escapes_control_characters() {
-        let (request, namespace) = example(
-            &json!({"state": "PendingReview", "digest": "sha256:ab", "requiredApprovals": 2,
-            "countedApprovals": 1, "eligibleApprovers": ["user:bob", "group:leads"], "diff": "-10\n+1000\n",
-            "conditions": [{"type": "Approved", "status": "Unknown", "reason": "Outdated", "message": "version 2 is live",
-                "lastTransitionTime": "2026-01-02T03:04:05Z"}]}),
-        );
-        let now = "2026-01-02T03:09:05Z".parse().expect("a time");
-        let text = describe(&request, &namespace.spec.path, &RequestDiff::from_status(&request), now)
-            + "\n"
-            + &table(&[request], now);
-        insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
-    }
 
     #[test]
     fn unified_diff_shows_pointer_and_both_sides() {

@@ -1,10 +1,11 @@
 //! The `kubectl confman` plugin: submits, reviews and reads configuration with the user's Kubernetes credentials.
 //!
 //! Writes create or patch Kubernetes objects through `connection`, and the operator relays them to the nodes. Reads of
-//! values, history and the audit log go to the nodes through `nodes`, by default over a port-forward. Each subcommand
-//! is a module under `command`.
+//! values, history and the audit log go to the nodes through `nodes`, by default over a port-forward. Without
+//! Kubernetes, requests go to the nodes too: see `backend`. Each subcommand is a module under `command`.
 
 mod args;
+mod backend;
 mod candidates;
 mod cluster;
 mod command;
@@ -28,6 +29,7 @@ mod output;
 mod port_forward;
 mod proxy;
 mod request;
+mod request_view;
 mod select;
 mod suggestion;
 mod table;

@@ -16,7 +16,7 @@ use crate::connection::{Connection, Object};
 use crate::failure::{Failure, FailureKind};
 use crate::output::Progress;
 use crate::request::{
-    approvers_clause, format_approvals, hold_reason, is_undoable, stalled_message, state, state_name, undo_summary,
+    format_approvals, hold_reason, is_undoable, pending_message, stalled_message, state, state_name, undo_summary,
 };
 use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
 use crate::text::sanitize;
@@ -29,8 +29,27 @@ pub(crate) struct TimeoutArgs {
     pub(crate) timeout: Duration,
 }
 
+/// Options for waiting until a request is published or delivered.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct WaitArgs {
+    /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
+    /// if it is rejected or undone, or the rollout fails.
+    #[arg(short, long, value_name = "UNTIL", num_args = 0..=1, require_equals = true, default_missing_value = "published")]
+    pub(crate) wait: Option<WaitUntil>,
+    /// Maximum time to wait, such as 30m. Default: no limit.
+    #[arg(long, requires = "wait", value_parser = parse_duration)]
+    pub(crate) timeout: Option<Duration>,
+}
+
+/// The value of `--wait`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum WaitUntil {
+    Published,
+    Delivered,
+}
+
 /// Parses a duration such as `30s`, `5m` or `2h`.
-pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
+fn parse_duration(text: &str) -> Result<Duration, String> {
     let parsed = text.parse::<SignedDuration>().ok();
     let parsed = parsed.and_then(|given| Duration::try_from(given).ok());
     parsed.ok_or_else(|| "it must be a duration like 30s, 5m or 2h".to_owned())
@@ -73,8 +92,8 @@ pub(crate) async fn watch_until<K: Object>(
     timeout: Option<Duration>,
     inspect: impl Fn(&K) -> WaitStep,
 ) -> Result<WaitOutcome<K>, Failure> {
-    let mut progress = Progress::default();
-    let waited = async {
+    let hint = format!(".\n`{KUBECTL_CONFMAN} {advice}` says what it waits for");
+    with_progress(timeout, &hint, async |progress| {
         let changes = watcher::watch_object(connection.api::<K>(), name).default_backoff();
         let mut changes = std::pin::pin!(changes);
         while let Some(change) = changes.next().await {
@@ -94,17 +113,21 @@ pub(crate) async fn watch_until<K: Object>(
             }
         }
         Err(FailureKind::Runtime.with_message("the API server ended the watch"))
-    };
-    let waited = match timeout {
-        Some(timeout) => tokio::time::timeout(timeout, waited).await,
-        None => Ok(waited.await),
-    };
-    waited.unwrap_or_else(|_| {
-        Err(FailureKind::Timeout.with_message(format!(
-            "timed out waiting: {}.\n`{KUBECTL_CONFMAN} {advice}` says what it waits for",
-            progress.last_message()
-        )))
     })
+    .await
+}
+
+/// Runs `wait` with a progress line. On timeout, the error repeats the last progress message, followed by `hint`.
+pub(crate) async fn with_progress<T>(
+    timeout: Option<Duration>,
+    hint: &str,
+    wait: impl AsyncFnOnce(&mut Progress) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let mut progress = Progress::default();
+    let waited = tokio::time::timeout(timeout.unwrap_or(Duration::MAX), wait(&mut progress)).await;
+    waited.map_err(|_| {
+        FailureKind::Timeout.with_message(format!("timed out waiting: {}{hint}", progress.last_message()))
+    })?
 }
 
 /// Summarizes the state of a request for a progress line.
@@ -179,11 +202,7 @@ fn recorded_outcome(
             "{name}: approved. A publisher can publish it: {} publish {name}",
             prefix_for_others(object)
         ))),
-        (Some(PendingReview), _) => Some(Ok(format!(
-            "{name}: {} approvals{}",
-            format_approvals(status),
-            approvers_clause(status)
-        ))),
+        (Some(PendingReview), _) => Some(Ok(pending_message(&name, status))),
         _ => final_outcome(object),
     }
 }
@@ -246,6 +265,11 @@ impl Decision {
     /// Returns the value for a review's `decision` field.
     pub(crate) fn name(self) -> &'static str {
         self.into()
+    }
+
+    /// Returns the subcommand for this decision, which is also the last segment of its HTTP route.
+    pub(crate) fn verb(self) -> String {
+        self.name().to_lowercase()
     }
 
     /// Returns the step that the cluster records for this decision. An undo appears in `status.undone` instead.

@@ -18,8 +18,8 @@ use kube::ResourceExt as _;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{BAD, BOLD, Cell, DIM, GOOD, Table, WAITING};
-use crate::text::{excerpt, format_age, sanitize};
+use crate::table::{BAD, BOLD, Cell, DIM, GOOD, WAITING};
+use crate::text::{comma_separated, format_age, sanitize};
 
 /// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well
 /// under a second.
@@ -71,6 +71,12 @@ pub(crate) fn requester(object: &PublishRequest) -> &str {
     object.spec.requested_by.as_ref().map_or("", |by| by.username.as_str())
 }
 
+/// Returns the digest that a review binds to. Empty until the cluster has accepted the request.
+pub(crate) fn status_digest(object: &PublishRequest) -> String {
+    let status = object.status.as_ref();
+    status.and_then(|status| status.digest.clone()).unwrap_or_default()
+}
+
 /// Formats the counted and required approvals, such as `1 of 2`.
 pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
     let number = |number: Option<i32>| number.unwrap_or_default();
@@ -101,37 +107,7 @@ pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
         other => other,
     });
     let own = Some(spec.operation.as_str()).filter(|own| !own.is_empty());
-    Vec::from_iter(named.chain(own).collect::<BTreeSet<_>>()).join(", ")
-}
-
-pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
-    let mut table = Table::new(&[
-        "REQUEST",
-        "KEY",
-        "OPERATION",
-        "STATE",
-        "APPROVALS",
-        "REQUESTED BY",
-        "AGE",
-        "REASON",
-    ]);
-    for request in requests {
-        let spec = &request.spec;
-        let counted = |status: &PublishRequestStatus| {
-            format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" }
-        };
-        table.add_row([
-            request.name_any().into(),
-            format_target(&spec.namespace_ref.name, spec).into(),
-            format_operations(spec).into(),
-            state_cell(request),
-            request.status.as_ref().map(counted).unwrap_or_default().into(),
-            requester(request).into(),
-            request_age(request, now).into(),
-            excerpt(spec.reason.as_deref().unwrap_or_default(), 40).into(),
-        ]);
-    }
-    table.to_string()
+    comma_separated(named.chain(own).collect::<BTreeSet<_>>())
 }
 
 /// Returns the warning that another change was published after this request was submitted, so approving it would
@@ -287,12 +263,18 @@ pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
 }
 
 /// Returns a suffix such as `; user:bob can approve`, to follow an approval count.
-pub(crate) fn approvers_clause(status: &PublishRequestStatus) -> String {
-    let eligible = match status.eligible_approvers.as_slice() {
-        [] => String::new(),
-        subjects => format!("; {} can approve", subjects.join(", ")),
-    };
-    eligible + &admin_clause(status.needs_admin)
+pub(crate) fn approvers_clause(eligible: impl IntoIterator<Item = impl ToString>, needs_admin: bool) -> String {
+    let admin = admin_clause(needs_admin);
+    match comma_separated(eligible).as_str() {
+        "" => admin,
+        subjects => format!("; {subjects} can approve{admin}"),
+    }
+}
+
+/// Says what an open request waits for: `NAME: 0 of 1 approvals; user:bob can approve`.
+pub(crate) fn pending_message(name: &str, status: &PublishRequestStatus) -> String {
+    let approvers = approvers_clause(&status.eligible_approvers, status.needs_admin);
+    format!("{name}: {} approvals{approvers}", format_approvals(status))
 }
 
 /// Returns the suffix for an approval count if one approver must be an admin; otherwise empty.

@@ -31,6 +31,11 @@ pub(crate) fn excerpt(text: &str, max_chars: usize) -> String {
     format!("{begin}…")
 }
 
+pub(crate) fn comma_separated(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
+    items.join(", ")
+}
+
 /// Formats the time since `then` in a single unit, like kubectl's AGE column.
 pub(crate) fn format_age(now: Timestamp, then: Timestamp) -> String {
     let seconds = now.as_second().saturating_sub(then.as_second()).max(0);

@@ -1,27 +1,32 @@
-//! `approve`, `reject` and `publish`: show a request, ask for confirmation, and submit a review bound to the digest of
-//! exactly what was shown. The review is written to the object's status, and the operator relays it to the nodes.
+//! `approve`, `reject`, `publish`, `withdraw` and `undo`: show a request, ask for confirmation, and submit a review
+//! bound to the digest of exactly what was shown. With Kubernetes the review is written to the object's status, and the
+//! operator relays it to the nodes; in direct mode it is sent to them.
 
 mod governance;
+pub(super) mod undo;
+pub(super) mod withdraw;
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
+use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
-use jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::direct::review::DecisionInput;
 use super::review::awaits_user;
-use crate::connection::{Connection, Object};
-use crate::difference::{RequestDiff, describe, impact_line, status_effective_lines};
+use crate::backend::{self, Target, http_api};
+use crate::connection::{Connection, Object, Options};
+use crate::difference::status_effective_lines;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::GovernedRef;
+use crate::nodes::NodeConnection;
 use crate::outcome::{self, Decision, TimeoutArgs};
 use crate::output::{print_notice, write};
-use crate::request::{DigestCheck, is_final, print_effective, state, state_name, verify_digest};
+use crate::request::{DigestCheck, is_final, print_effective, state, state_name, status_digest, verify_digest};
+use crate::request_view::{self, RequestView};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::BOLD;
 use crate::user::KubernetesUser;
@@ -41,132 +46,160 @@ pub(crate) struct DecisionArgs {
     #[arg(long)]
     digest: Option<String>,
     #[command(flatten)]
-    pub(crate) comment_args: CommentArgs,
+    comment_args: CommentArgs,
 }
 
 impl DecisionArgs {
-    /// Arguments for a caller who has already read `digest` elsewhere (in the console), so no prompt is shown.
-    pub(super) fn confirmed(name: String, digest: String, comment: Option<String>) -> Self {
-        let wait = TimeoutArgs {
-            timeout: std::time::Duration::from_secs(30),
-        };
-        Self {
-            name: Some(name),
-            yes: true,
-            digest: Some(digest),
-            comment_args: CommentArgs { comment, wait },
-        }
-    }
-
     pub(super) fn to_input(&self, decision: Decision) -> DecisionInput<'_> {
         DecisionInput {
             decision,
             name: self.name.as_deref(),
             digest: self.digest.as_deref(),
             prompt: !self.yes,
-            options: &self.comment_args,
+            comment: self.comment_args.comment.as_deref(),
+            timeout: self.comment_args.wait.timeout,
         }
     }
 }
 
 /// The review comment, and how long to wait for the cluster to record the review.
 #[derive(Clone, Debug, clap::Args)]
-pub(crate) struct CommentArgs {
+struct CommentArgs {
     /// Review comment, also recorded in the audit log.
     #[arg(short = 'm', long)]
-    pub(super) comment: Option<String>,
+    comment: Option<String>,
     #[command(flatten)]
     wait: TimeoutArgs,
 }
 
-/// Shows the pending request or governance change, asks for confirmation, and submits the decision.
-pub(crate) async fn run(connection: &Connection, args: &DecisionArgs, decision: Decision) -> Result<(), Failure> {
-    match args.name.as_deref().map(GovernedRef::parse).transpose()?.flatten() {
-        None => run_request(connection, args, decision).await,
-        Some(GovernedRef::Namespace(name)) => {
-            governance::run::<ConfigNamespace>(connection, &name, args, decision).await
-        }
-        Some(GovernedRef::Cluster(name)) => governance::run::<ConfmanCluster>(connection, &name, args, decision).await,
-    }
+/// A decision and its options, from the command line or the console.
+pub(super) struct DecisionInput<'a> {
+    pub(super) decision: Decision,
+    pub(super) name: Option<&'a str>,
+    /// The digest that the caller has reviewed (`--digest`).
+    pub(super) digest: Option<&'a str>,
+    /// Whether to show the request and prompt for confirmation.
+    pub(super) prompt: bool,
+    pub(super) comment: Option<&'a str>,
+    /// How long to wait for the operator to relay the review.
+    pub(super) timeout: Duration,
 }
 
-async fn run_request(connection: &Connection, args: &DecisionArgs, decision: Decision) -> Result<(), Failure> {
-    let is_candidate = |request: &PublishRequest, user: &KubernetesUser| {
-        let is_approved = state(request) == Some(RequestState::Approved);
-        awaits_user(request, user) && is_approved == (decision == Decision::Publish)
-    };
-    let object = select::open_request(connection, args.name.as_deref(), "awaits your review", is_candidate).await?;
-    let name = object.name_any();
-    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let digest = verified_digest(&object, &namespace, args.digest.as_deref())?;
-    if args.yes {
-        print_effective(status_effective_lines(&object));
-        warnings::print_all(&warnings::from_object(&object));
-    } else {
-        let difference = RequestDiff::load(connection, &object).await;
-        write(&describe(&object, &namespace.spec.path, &difference, Timestamp::now()))?;
-        write(&impact_line(connection, &object, &namespace).await)?;
-        if difference.truncation_reason.is_some() && args.digest.is_none() && decision != Decision::Reject {
-            let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
-            return Err(truncated_diff_error(decision, &name, &digest, &hint));
+impl DecisionInput<'_> {
+    /// Fails if the caller has reviewed a digest other than the current one.
+    fn check_digest(&self, name: &str, digest: &str) -> Result<(), Failure> {
+        match self.digest {
+            Some(reviewed) if reviewed != digest => Err(FailureKind::Rejected.with_message(format!(
+                "you have read {reviewed}, but {name} is {digest}.\nRead it again: {KUBECTL_CONFMAN} review {name}"
+            ))),
+            Some(_) | None => Ok(()),
         }
-        if !confirm(decision, &name, &digest)? {
+    }
+
+    /// Asks the caller to confirm the change just shown. Nobody may approve content they were not shown, so after a
+    /// truncated diff this takes `--digest`; `truncation_hint` then says how to read the rest.
+    fn confirm(&self, name: &str, digest: &str, truncation_hint: Option<String>) -> Result<(), Failure> {
+        let publishes = matches!(self.decision, Decision::Approve | Decision::Publish);
+        if let Some(hint) = truncation_hint.filter(|_| publishes && self.digest.is_none()) {
+            let verb = self.decision.verb();
+            return Err(FailureKind::Rejected.with_message(format!(
+                "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --digest {digest}"
+            )));
+        }
+        if !prompt(self.decision, name, digest)? {
             return Err(FailureKind::Rejected.with_message("no review was submitted"));
         }
-    }
-    submit_decision(connection, &object, decision, &digest, &args.comment_args).await
-}
-
-/// The error for a decision on a truncated diff: nobody may approve content they were not shown. `hint` says how to
-/// read the rest.
-pub(super) fn truncated_diff_error(decision: Decision, name: &str, digest: &str, hint: &str) -> Failure {
-    let verb = decision.name().to_lowercase();
-    FailureKind::Rejected.with_message(format!(
-        "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --digest {digest}"
-    ))
-}
-
-/// Fails if the caller has reviewed a digest other than the current one.
-pub(super) fn check_reviewed_digest(reviewed: Option<&str>, name: &str, digest: &str) -> Result<(), Failure> {
-    match reviewed {
-        Some(reviewed) if reviewed != digest => Err(FailureKind::Rejected.with_message(format!(
-            "you have read {reviewed}, but {name} is {digest}.\nRead it again: {KUBECTL_CONFMAN} review {name}"
-        ))),
-        Some(_) | None => Ok(()),
+        Ok(())
     }
 }
 
-/// Returns the digest of an open request, after checking that it matches the object's content and the digest that the
-/// caller reviewed.
-fn verified_digest(
-    object: &PublishRequest,
-    namespace: &ConfigNamespace,
-    reviewed: Option<&str>,
-) -> Result<String, Failure> {
-    let name = object.name_any();
-    if is_final(object) {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "{name} is {}: it can no longer be reviewed",
-            state_name(object)
-        )));
+pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
+    if backend::is_direct(options, input.name.map_or(Target::Any, Target::Request)).await {
+        return Box::pin(run_direct(options, &input)).await;
     }
-    if verify_digest(object, namespace)? == DigestCheck::Unverifiable {
+    let connection = Connection::open(options)?;
+    if input.decision == Decision::Withdraw {
+        return Box::pin(withdraw::run(&connection, &input)).await;
+    }
+    Box::pin(run_in_kubernetes(&connection, &input)).await
+}
+
+/// Decides on a `PublishRequest` or on a pending governance change.
+pub(super) async fn run_in_kubernetes(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
+    if input.decision == Decision::Undo {
+        return undo::run(connection, input).await;
+    }
+    match input.name.map(GovernedRef::parse).transpose()?.flatten() {
+        None => run_request(connection, input).await,
+        Some(GovernedRef::Namespace(name)) => governance::run::<ConfigNamespace>(connection, &name, input).await,
+        Some(GovernedRef::Cluster(name)) => governance::run::<ConfmanCluster>(connection, &name, input).await,
+    }
+}
+
+async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
+    let is_candidate = |request: &PublishRequest, user: &KubernetesUser| {
+        let is_approved = state(request) == Some(RequestState::Approved);
+        awaits_user(request, user) && is_approved == (input.decision == Decision::Publish)
+    };
+    let object = select::open_request(connection, input.name, "awaits your review", is_candidate).await?;
+    let (name, digest) = (object.name_any(), status_digest(&object));
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    if is_final(&object) {
+        return Err(closed_error(&name, state_name(&object)));
+    }
+    if verify_digest(&object, &namespace)? == DigestCheck::Unverifiable {
         print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");
     }
-    let digest = status_digest(object);
-    check_reviewed_digest(reviewed, &name, &digest)?;
-    Ok(digest)
+    input.check_digest(&name, &digest)?;
+    if input.prompt {
+        let is_truncated = request_view::print_object(connection, &object, &namespace).await?;
+        let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
+        input.confirm(&name, &digest, is_truncated.then_some(hint))?;
+    } else {
+        print_effective(status_effective_lines(&object));
+        warnings::print_all(&warnings::from_object(&object));
+    }
+    submit_decision(connection, &object, &digest, input).await
 }
 
-/// Returns the digest that a review binds to. Empty until the cluster has accepted the request.
-pub(crate) fn status_digest(object: &PublishRequest) -> String {
-    let status = object.status.as_ref();
-    status.and_then(|status| status.digest.clone()).unwrap_or_default()
+async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), Failure> {
+    let (nodes, decision) = (NodeConnection::direct(options)?, input.decision);
+    let name = match input.name {
+        Some(name) => name.to_owned(),
+        None => http_api::only_candidate(&nodes, decision).await?,
+    };
+    let request = http_api::get_request(&nodes, &name).await?;
+    let (digest, review) = (request.digest.to_string(), request.review.as_ref());
+    input.check_digest(&name, &digest)?;
+    let mut view = RequestView::from_response(&request);
+    if decision == Decision::Undo {
+        // Report a known rejection before prompting. Without an undo window, the nodes report it after the prompt.
+        if let Some(rejection) = review.and_then(|review| review.refusals.as_ref()?.undo.as_ref()) {
+            return Err(FailureKind::Rejected.with_message(format!("{name}: {}", rejection.message)));
+        }
+        view.diff = view.diff.inverse();
+    } else if request.state.is_final() {
+        return Err(closed_error(&name, &request.state.to_string()));
+    }
+    if input.prompt {
+        write(&view.render())?;
+        let diff = review.and_then(|review| review.diff.as_ref());
+        let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
+        input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;
+    } else if decision != Decision::Withdraw {
+        print_effective(&view.diff.effective);
+        warnings::print_all(&view.warnings);
+    }
+    http_api::send_decision(options, &nodes, &request, decision, input.comment).await
 }
 
-/// Prompts for confirmation. Fails if standard input is not a terminal.
-pub(super) fn confirm(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
-    let verb = decision.name().to_lowercase();
+fn closed_error(name: &str, state: &str) -> Failure {
+    FailureKind::Rejected.with_message(format!("{name} is {state}: it can no longer be reviewed"))
+}
+
+/// Asks a yes-or-no question. Fails if standard input is not a terminal.
+fn prompt(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
+    let verb = decision.verb();
     if !io::stdin().is_terminal() {
         return Err(FailureKind::Usage.with_message(format!(
             "cannot prompt without a terminal. Read the change above, then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --yes --digest {digest}"
@@ -182,29 +215,28 @@ pub(super) fn confirm(decision: Decision, name: &str, digest: &str) -> Result<bo
 }
 
 /// Writes the caller's review to the request's status, then waits for the cluster's response and prints it.
-pub(crate) async fn submit_decision(
+async fn submit_decision(
     connection: &Connection,
     object: &PublishRequest,
-    decision: Decision,
     digest: &str,
-    comment_args: &CommentArgs,
+    input: &DecisionInput<'_>,
 ) -> Result<(), Failure> {
-    let name = object.name_any();
+    let (name, decision) = (object.name_any(), input.decision);
     let user = KubernetesUser::current(connection).await?;
     let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());
     let reviews = reviews.unwrap_or_default();
-    let own_review = (user.name.as_str(), decision, digest);
+    let mut own = reviews.iter().filter(|given| given.reviewer == user.name);
+    let is_repeated = own.any(|own| own.decision == decision.name() && own.reviewed_digest == digest);
     // An identical review is written again while the request is open, because an approval may have stopped counting. An
     // undo is always written again, because the earlier one may have been rejected.
-    let steps_before = if is_final(object) && decision != Decision::Undo && has_review(reviews, own_review) {
+    let steps_before = if is_final(object) && decision != Decision::Undo && is_repeated {
         recorded_step_count(object)
     } else {
-        recorded_step_count(
-            &write_review(connection, (&name, "/status/digest"), reviews, own_review, comment_args).await?,
-        )
+        let written = write_review(connection, &name, "/status/digest", digest, reviews, &user.name, input).await?;
+        recorded_step_count(&written)
     };
-    let (advice, timeout) = (format!("explain {name}"), Some(comment_args.wait.timeout));
-    let outcome = outcome::watch_until(connection, &name, &advice, timeout, |current| {
+    let advice = format!("explain {name}");
+    let outcome = outcome::watch_until(connection, &name, &advice, Some(input.timeout), |current| {
         outcome::review_outcome(current, &user.name, decision, steps_before)
     })
     .await?;
@@ -215,22 +247,19 @@ fn recorded_step_count(object: &PublishRequest) -> usize {
     object.status.as_ref().map_or(0, |status| status.recorded.len())
 }
 
-fn has_review(reviews: &[Review], (reviewer, decision, digest): (&str, Decision, &str)) -> bool {
-    let mut own = reviews.iter().filter(|given| given.reviewer == reviewer);
-    own.any(|own| own.decision == decision.name() && own.reviewed_digest == digest)
-}
-
 /// Adds the review to the status of object `name` by JSON patch (RFC 6902), replacing the reviewer's earlier one, and
 /// returns the updated object. The patch fails unless `digest_path` still holds the reviewed digest.
 async fn write_review<K: Object>(
     connection: &Connection,
-    (name, digest_path): (&str, &str),
+    name: &str,
+    digest_path: &str,
+    digest: &str,
     reviews: &[Review],
-    (reviewer, decision, digest): (&str, Decision, &str),
-    comment_args: &CommentArgs,
+    reviewer: &str,
+    input: &DecisionInput<'_>,
 ) -> Result<K, Failure> {
-    let mut review = json!({"reviewer": reviewer, "decision": decision.name(), "reviewedDigest": digest});
-    if let Some(comment) = &comment_args.comment {
+    let mut review = json!({"reviewer": reviewer, "decision": input.decision.name(), "reviewedDigest": digest});
+    if let Some(comment) = input.comment {
         review["comment"] = json!(comment);
     }
     let same_content = json!({"op": "test", "path": digest_path, "value": digest});
@@ -246,6 +275,5 @@ async fn write_review<K: Object>(
     let patch = Patch::Json::<()>(serde_json::from_value(patch).map_err(unwritable)?);
     let api = connection.api::<K>();
     let written = api.patch_status(name, &PatchParams::default(), &patch).await;
-    let what = format!("{} {name}", decision.name().to_lowercase());
-    written.map_err(|error| kube_failure(&what, &error))
+    written.map_err(|error| kube_failure(&format!("{} {name}", input.decision.verb()), &error))
 }

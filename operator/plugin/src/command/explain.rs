@@ -193,7 +193,7 @@ mod tests {
         let (request, _) = example(&status);
         let why = explain(&request).why;
         assert!(why.contains("1 of 1 approvals; an admin of the namespace"), "{why}");
-        let table = crate::request::table(&[request], jiff::Timestamp::UNIX_EPOCH);
+        let table = crate::request_view::object_table(&[request], jiff::Timestamp::UNIX_EPOCH);
         assert!(table.contains("1 of 1, with an admin"), "{table}");
     }
 

@@ -12,7 +12,7 @@ use confman_formats::write::properties;
 use confman_formats::{Flattening, Format};
 use serde_json::Value;
 
-use super::direct::{self, Target};
+use crate::backend::{self, Target};
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
@@ -58,8 +58,8 @@ pub(crate) struct Export {
 
 /// Exports the namespace's own values, plus inherited ones with `--effective`.
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
-    let view = if direct::should_use(options, Target::Namespace(&args.name)).await {
-        EffectiveView::from_nodes(&NodeConnection::direct(options)?, direct::parse_namespace(&args.name)?).await?
+    let view = if backend::is_direct(options, Target::Namespace(&args.name)).await {
+        EffectiveView::from_nodes(&NodeConnection::direct(options)?, backend::parse_namespace(&args.name)?).await?
     } else {
         EffectiveView::read(&Connection::open(options)?, &args.name).await?
     };

@@ -11,6 +11,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::value::ValueType;
 use serde_json::json;
 
+use crate::backend::{self, Target};
 use crate::candidates;
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
@@ -26,22 +27,23 @@ use crate::text::{excerpt, sanitize};
 pub(crate) struct Get {
     /// A key, or a namespace for its effective view. Default: the only `ConfigNamespace`.
     #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
-    pub(super) location: Option<String>,
+    location: Option<String>,
 }
 
 /// Prints only the value, so that scripts can use it. `-o wide` also shows its origin.
-pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
-    show(
-        &connection.options,
-        &NodeConnection::for_location(connection, &location).await?,
-        &location,
-    )
-    .await
+pub(crate) async fn run(options: &Options, args: &Get) -> Result<(), Failure> {
+    let path = args.location.as_deref();
+    if backend::is_direct(options, path.map_or(Target::Any, Target::Location)).await {
+        let nodes = NodeConnection::direct(options)?;
+        return show(options, &nodes, &backend::parse_location(path.unwrap_or("/"))?).await;
+    }
+    let connection = Connection::open(options)?;
+    let location = ConfigLocation::find_or_default(&connection, path).await?;
+    let nodes = NodeConnection::for_location(&connection, &location).await?;
+    show(options, &nodes, &location).await
 }
 
-/// Prints the value or view at `location`, read from `nodes`. Also used in direct mode.
-pub(super) async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = format!("read {}", location.path());
     let Some(key) = &location.key else {
         return list(options, nodes, &location.namespace).await;

@@ -12,8 +12,8 @@ use confman_formats::{Entry, ImportResult};
 use confman_translate::{changes, inheritance};
 use serde_json::json;
 
-use super::direct::{self, Target};
 use super::submit::{ChangeSetArgs, submit};
+use crate::backend::{self, Target, http_api};
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
@@ -55,7 +55,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
     let request_args = args.change_set.to_request_args(None);
-    if !direct::should_use(options, Target::Namespace(&args.name)).await {
+    if !backend::is_direct(options, Target::Namespace(&args.name)).await {
         let connection = Connection::open(options)?;
         let view = EffectiveView::read(&connection, &args.name).await?;
         view.object_name()?;
@@ -71,16 +71,12 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
                 "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
             )));
         }
-        return submit(
-            &connection,
-            view.build_request(&connection, &changes, &request_args).await?,
-            args.change_set.wait,
-        )
-        .await;
+        let request = view.build_request(&connection, &changes, &request_args).await?;
+        return submit(&connection, request, args.change_set.wait).await;
     }
-    direct::check_wait(args.change_set.wait)?;
+    http_api::check_wait(args.change_set.wait)?;
     let nodes = NodeConnection::direct(options)?;
-    let view = EffectiveView::from_nodes(&nodes, direct::parse_namespace(&args.name)?).await;
+    let view = EffectiveView::from_nodes(&nodes, backend::parse_namespace(&args.name)?).await;
     let view = view.map_err(|mut failure| {
         if failure.kind == FailureKind::NotFound {
             let advice = ".\nimport creates no namespace: an admin creates it with POST /api/v1/namespaces";
@@ -93,14 +89,11 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     };
     let body = ChangeSetBody {
         reason: request_args.reason,
-        undo_window: request_args.terms.undo_window,
-        auto_undo: request_args.terms.auto_undo,
-        publish_at: request_args.terms.publish_at,
-        ..change_set(&view, &changes)
+        ..change_set(&view, &changes).with_terms(request_args.terms.into())
     };
     let opened = nodes.client.open_change_set(&body).await;
     let opened = opened.map_err(|error| nodes.to_failure(&format!("import into {}", view.path), &error))?;
-    direct::report_submission(options, &nodes, opened, args.change_set.wait).await
+    http_api::report_submission(options, &nodes, opened, args.change_set.wait).await
 }
 
 fn change_set(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {

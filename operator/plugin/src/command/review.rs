@@ -1,21 +1,24 @@
 //! `review`: lists the requests that await the caller, or shows one request in full.
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::client::RequestFilter;
 use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
+use crate::backend::{self, Target, http_api};
 use crate::candidates;
-use crate::connection::Connection;
-use crate::difference::{RequestDiff, describe, impact_line};
+use crate::connection::{Connection, Options};
 use crate::failure::Failure;
 use crate::governance::{
     self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
 };
-use crate::output::{Format, write};
-use crate::request::{hold_reason, is_final, requester, state, table, verify_digest};
+use crate::nodes::NodeConnection;
+use crate::output::Format;
+use crate::request::{hold_reason, is_final, requester, state, verify_digest};
+use crate::request_view::{self, RequestView};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
@@ -24,14 +27,17 @@ use crate::user::KubernetesUser;
 pub(crate) struct Review {
     /// The request to show, or namespace/NAME or cluster/NAME for a governance change.
     #[arg(add = ArgValueCandidates::new(candidates::reviewable))]
-    pub(super) name: Option<String>,
+    name: Option<String>,
     /// List all open requests, including those that await others.
     #[arg(short, long, conflicts_with = "name")]
-    pub(super) all: bool,
+    all: bool,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Failure> {
-    let output = connection.options.output;
+pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure> {
+    if backend::is_direct(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await {
+        return run_direct(options, args).await;
+    }
+    let connection = &Connection::open(options)?;
     if let Some(name) = &args.name {
         return match GovernedRef::parse(name)? {
             None => show(connection, name).await,
@@ -49,13 +55,31 @@ pub(crate) async fn run(connection: &Connection, args: &Review) -> Result<(), Fa
         &user,
         args.all,
     ));
-    output.print(&json!({"items": requests, "governance": governance}), || {
+    connection.print(&json!({"items": requests, "governance": governance}), || {
         let mut parts = vec![governance::table(&governance)];
         if !requests.is_empty() || governance.is_empty() {
             parts.insert(0, list(&requests, args.all, Timestamp::now()));
         }
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
+    })
+}
+
+async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
+    let (nodes, output) = (NodeConnection::direct(options)?, options.output);
+    if let Some(name) = &args.name {
+        let request = http_api::get_request(&nodes, name).await?;
+        return output.print(&request, || RequestView::from_response(&request).render());
+    }
+    let filter = RequestFilter {
+        waiting_for_me: !args.all,
+        ..RequestFilter::default()
+    };
+    let items = http_api::list_open(&nodes, filter).await?;
+    output.print(&json!({"items": items}), || match (items.is_empty(), args.all) {
+        (true, true) => "No request is open.\n".to_owned(),
+        (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
+        (false, _) => with_read_hint(&request_view::response_table(&items)),
     })
 }
 
@@ -75,9 +99,7 @@ async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {
         Format::Table | Format::Wide | Format::Markdown => {}
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let difference = RequestDiff::load(connection, &object).await;
-    write(&describe(&object, &namespace.spec.path, &difference, Timestamp::now()))?;
-    write(&impact_line(connection, &object, &namespace).await)?;
+    request_view::print_object(connection, &object, &namespace).await?;
     // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
     if is_final(&object) {
         Ok(())
@@ -111,8 +133,12 @@ fn list(requests: &[PublishRequest], all: bool, now: Timestamp) -> String {
             "No request awaits your review here. --all lists all open requests; -n chooses another namespace.\n"
                 .to_owned()
         }
-        (false, _) => table(requests, now) + &format!("\nRead one: {KUBECTL_CONFMAN} review REQUEST\n"),
+        (false, _) => with_read_hint(&request_view::object_table(requests, now)),
     }
+}
+
+fn with_read_hint(table: &str) -> String {
+    format!("{table}\nRead one: {KUBECTL_CONFMAN} review REQUEST\n")
 }
 
 #[cfg(test)]

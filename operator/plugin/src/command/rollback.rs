@@ -3,11 +3,12 @@
 use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
-use super::submit::{WaitArgs, submit};
+use super::submit::submit;
 use crate::candidates;
 use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::location::ConfigLocation;
+use crate::outcome::WaitArgs;
 use crate::value::{RequestArgs, object_and_key};
 
 /// Arguments of `rollback`.

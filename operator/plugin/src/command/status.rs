@@ -13,7 +13,8 @@ use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
-use crate::request::{is_final, table};
+use crate::request::is_final;
+use crate::request_view::object_table;
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{BAD, Cell, DIM, GOOD, Table, WAITING};
 use crate::text::{format_bytes, sanitize};
@@ -102,7 +103,7 @@ fn render(status: &StatusReport, now: Timestamp) -> String {
     }
     parts.push(match status.open_requests.as_slice() {
         [] => "No request is open.\n".to_owned(),
-        open => table(open, now),
+        open => object_table(open, now),
     });
     parts.join("\n")
 }

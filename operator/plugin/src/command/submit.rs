@@ -1,21 +1,22 @@
-//! `submit`: creates a `PublishRequest` for one key and reports what it waits for. The other commands that create
-//! requests share `submit` and `open`.
+//! `submit`: creates a request for one key and reports what it waits for. The other commands that create
+//! `PublishRequest` objects share `submit` and `open`.
 
 use std::time::Duration;
 
+use confman_api::change_set::KeyChangeBody;
+use confman_api::publish_request::OpenRequestBody;
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 
-use super::withdraw::delete;
-use crate::connection::Connection;
+use crate::backend::{self, Target, http_api};
+use crate::connection::{Connection, Options};
 use crate::difference::status_effective_lines;
 use crate::failure::{Failure, FailureKind, kube_failure};
-use crate::outcome::{self, WaitOutcome, parse_duration};
+use crate::nodes::NodeConnection;
+use crate::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
 use crate::output::print_notice;
-use crate::request::{
-    approvers_clause, format_approvals, is_duplicate, is_final, is_submission_rejected, print_effective,
-};
+use crate::request::{is_duplicate, is_final, is_submission_rejected, pending_message, print_effective};
 use crate::terms::TermOptions;
 use crate::value::{ChangeArgs, RequestArgs};
 use crate::{delivery, draft, warnings};
@@ -29,13 +30,13 @@ const MAX_IDENTICAL_REQUESTS: u32 = 100;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Submit {
     #[command(flatten)]
-    pub(super) change: ChangeArgs,
+    change: ChangeArgs,
     /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and values over
     /// 128 KiB.
     #[arg(long, conflicts_with = "delete")]
-    pub(super) draft: bool,
+    draft: bool,
     #[command(flatten)]
-    pub(crate) wait: WaitArgs,
+    wait: WaitArgs,
 }
 
 /// Options shared by the commands that compute a change set.
@@ -61,32 +62,47 @@ impl ChangeSetArgs {
     }
 }
 
-/// Options for waiting until a request is published or delivered.
-#[derive(Clone, Copy, Debug, clap::Args)]
-pub(crate) struct WaitArgs {
-    /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
-    /// if it is rejected or undone, or the rollout fails.
-    #[arg(short, long, value_name = "UNTIL", num_args = 0..=1, require_equals = true, default_missing_value = "published")]
-    pub(super) wait: Option<WaitUntil>,
-    /// Maximum time to wait, such as 30m. Default: no limit.
-    #[arg(long, requires = "wait", value_parser = parse_duration)]
-    pub(super) timeout: Option<Duration>,
-}
-
-/// The value of `--wait`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(super) enum WaitUntil {
-    Published,
-    Delivered,
-}
-
-pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Failure> {
+pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure> {
+    if backend::is_direct(options, Target::Location(&args.change.key)).await {
+        return Box::pin(run_direct(options, args)).await;
+    }
+    let connection = &Connection::open(options)?;
     let request = if args.draft {
         draft::request(connection, &args.change).await?
     } else {
-        args.change.build_request(&connection.options).await?
+        args.change.build_request(options).await?
     };
     submit(connection, request, args.wait).await
+}
+
+/// Submits a change to one key over HTTP.
+async fn run_direct(options: &Options, args: &Submit) -> Result<(), Failure> {
+    http_api::check_wait(args.wait)?;
+    let (location, request_args) = (backend::parse_location(&args.change.key)?, &args.change.request);
+    if let Some(name) = request_args.on_behalf_of.iter().find(|name| !name.contains(':')) {
+        return Err(FailureKind::Usage.with_message(format!(
+            "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
+        )));
+    }
+    let (value, nodes) = (args.change.read_value(!args.draft)?, NodeConnection::direct(options)?);
+    let change = KeyChangeBody::put_or_delete(location.key()?.clone(), value.as_ref());
+    let mut body = OpenRequestBody {
+        expected_version: request_args.expected_version,
+        reason: request_args.reason.clone(),
+        on_behalf_of: request_args.on_behalf_of.iter().cloned().collect(),
+        ..OpenRequestBody::new(location.namespace.clone(), change.key, change.operation)
+            .with_terms(request_args.terms.into())
+    };
+    match value.filter(|_| args.draft) {
+        Some(value) => body.draft = Some(draft::write(&nodes, &location, &value).await?),
+        None => {
+            (body.value, body.text, body.binary, body.secret_ref) =
+                (change.value, change.text, change.binary, change.secret_ref);
+        }
+    }
+    let opened = nodes.client.open_request(&body).await;
+    let opened = opened.map_err(|error| nodes.to_failure(&format!("submit {}", location.path()), &error))?;
+    http_api::report_submission(options, &nodes, opened, args.wait).await
 }
 
 /// Creates the request and waits until the cluster accepts it. With `--wait`, also waits until it is decided or
@@ -105,14 +121,8 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     }
     let outcome = match wait.wait {
         Some(WaitUntil::Delivered) => {
-            outcome::watch_until(
-                connection,
-                &name,
-                &format!("explain {name}"),
-                wait.timeout,
-                delivery::delivery_outcome,
-            )
-            .await?
+            let advice = format!("explain {name}");
+            outcome::watch_until(connection, &name, &advice, wait.timeout, delivery::delivery_outcome).await?
         }
         Some(WaitUntil::Published) if is_open => {
             outcome::wait_for_request(connection, &name, wait.timeout, outcome::final_outcome).await?
@@ -140,13 +150,13 @@ pub(super) async fn open(
         match create(connection, request.clone()).await {
             Ok(next) => {
                 (name, is_new) = next;
-                accepted = self::wait_until_accepted(connection, &name).await;
+                accepted = wait_until_accepted(connection, &name).await;
             }
             Err(failure) => (is_new, accepted) = (false, Err(failure)),
         }
     }
     for object in duplicates {
-        if let Err(failure) = delete(connection, &object).await {
+        if let Err(failure) = connection.delete_request(&object).await {
             print_notice(&format!(
                 "{} may still be there: {}",
                 object.name_any(),
@@ -165,11 +175,7 @@ async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<Wait
     outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
         let waiting = || {
             let status = object.status.as_ref().filter(|status| status.digest.is_some())?;
-            Some(Ok(format!(
-                "{name}: {} approvals{}",
-                format_approvals(status),
-                approvers_clause(status)
-            )))
+            Some(Ok(pending_message(name, status)))
         };
         outcome::final_outcome(object).or_else(waiting)
     })
@@ -180,7 +186,7 @@ async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<Wait
 /// nobody expects that any more.
 async fn delete_if_rejected(connection: &Connection, name: &str) {
     let deleted = match connection.get_request(name).await {
-        Ok(object) if is_submission_rejected(&object) => delete(connection, &object).await,
+        Ok(object) if is_submission_rejected(&object) => connection.delete_request(&object).await,
         Ok(_) => return,
         Err(failure) => Err(failure),
     };

@@ -2,6 +2,7 @@
 
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
+use crate::backend::{self, Target};
 use crate::connection::{Connection, Options};
 use crate::failure::Failure;
 use crate::nodes::NodeConnection;
@@ -10,12 +11,12 @@ use crate::table::Table;
 use crate::text::sanitize;
 
 /// Prints subject, kind and roles, or with `-o json` or `-o yaml` the node's response.
-pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
-    show(&connection.options, &NodeConnection::connect(connection, None).await?).await
-}
-
-/// Prints the caller's identity according to `nodes`. Also used in direct mode.
-pub(super) async fn show(options: &Options, nodes: &NodeConnection) -> Result<(), Failure> {
+pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
+    let nodes = if backend::is_direct(options, Target::Any).await {
+        NodeConnection::direct(options)?
+    } else {
+        NodeConnection::connect(&Connection::open(options)?, None).await?
+    };
     let caller = nodes.whoami().await?;
     options.output.print(&caller, || render(&caller))
 }

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use confman_crds::{PendingGovernance, Review};
 
-use super::{DecisionArgs, check_reviewed_digest, confirm, truncated_diff_error, write_review};
+use super::{DecisionInput, write_review};
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pending_error};
@@ -18,10 +18,9 @@ use crate::user::KubernetesUser;
 pub(super) async fn run<K: Governed>(
     connection: &Connection,
     name: &str,
-    args: &DecisionArgs,
-    decision: Decision,
+    input: &DecisionInput<'_>,
 ) -> Result<(), Failure> {
-    if !matches!(decision, Decision::Approve | Decision::Reject) {
+    if !matches!(input.decision, Decision::Approve | Decision::Reject) {
         return Err(FailureKind::Usage
             .with_message("governance is approved or rejected: it applies once enough others approve"));
     }
@@ -32,32 +31,19 @@ pub(super) async fn run<K: Governed>(
     } = object.governance_state();
     let pending = pending.ok_or_else(|| nothing_pending_error(&address))?;
     let digest = &pending.digest;
-    check_reviewed_digest(args.digest.as_deref(), &address, digest)?;
+    input.check_digest(&address, digest)?;
     let change = GovernanceDiff::load(connection, &object, pending).await?;
-    if !args.yes {
+    if input.prompt {
         write(&change.describe(&address, path, pending))?;
-        if change.is_truncated && args.digest.is_none() && decision != Decision::Reject {
-            let hint = format!("the nodes show it to admins, as publish request {}", pending.request_id);
-            return Err(truncated_diff_error(decision, &address, digest, &hint));
-        }
-        if !confirm(decision, &address, digest)? {
-            return Err(FailureKind::Rejected.with_message("no review was submitted"));
-        }
+        let hint = format!("the nodes show it to admins, as publish request {}", pending.request_id);
+        input.confirm(&address, digest, change.is_truncated.then_some(hint))?;
     }
     let user = KubernetesUser::current(connection).await?;
-    let own_review = (user.name.as_str(), decision, digest.as_str());
-    write_review::<K>(
-        connection,
-        (name, "/status/governance/digest"),
-        reviews,
-        own_review,
-        &args.comment_args,
-    )
-    .await?;
+    let digest_path = "/status/governance/digest";
+    write_review::<K>(connection, name, digest_path, digest, reviews, &user.name, input).await?;
     let advice = format!("review {address}");
-    let timeout = Some(args.comment_args.wait.timeout);
-    let outcome = watch_until(connection, name, &advice, timeout, |current: &K| {
-        review_outcome(current, &user, decision, digest)
+    let outcome = watch_until(connection, name, &advice, Some(input.timeout), |current: &K| {
+        review_outcome(current, &user, input.decision, digest)
     })
     .await?;
     connection.print(&outcome.object, || outcome.message.clone() + "\n")

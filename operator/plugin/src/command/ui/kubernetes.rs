@@ -1,6 +1,8 @@
 //! Console requests that are served through the Kubernetes API server, like the plugin's own commands, instead of being
 //! relayed to a node.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::ids::{NamespacePath, RequestId};
@@ -18,11 +20,10 @@ use serde_json::{Value, json};
 
 use super::backend::Backend;
 use super::reply::{self, Reply, failure_to_problem};
-use crate::command::decide::{self, DecisionArgs};
-use crate::command::{restore, submit, undo};
+use crate::command::decide::{self, DecisionInput};
+use crate::command::{restore, submit};
 use crate::governance::Governed;
 use crate::outcome::Decision;
-use crate::terms::TermOptions;
 use crate::value::RequestArgs;
 
 pub(super) const REQUESTS_PATH: &str = "/api/v1/publish-requests";
@@ -77,9 +78,7 @@ fn parse_decision_path(path: &str) -> Option<(RequestId, Decision)> {
         Decision::Withdraw,
         Decision::Undo,
     ];
-    let decision = all
-        .into_iter()
-        .find(|decision| decision.name().to_lowercase() == action)?;
+    let decision = all.into_iter().find(|decision| decision.verb() == action)?;
     Some((RequestId::parse(id).ok()?, decision))
 }
 
@@ -113,11 +112,7 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
     let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision});
     let request_args = RequestArgs {
-        terms: TermOptions {
-            undo_window: body.undo_window,
-            auto_undo: body.auto_undo,
-            publish_at: body.publish_at,
-        },
+        terms: body.terms().into(),
         ..RequestArgs::default()
     };
     let request = request_args.build_request(spec).map_err(failure_to_problem)?;
@@ -160,13 +155,17 @@ async fn decide(
         let detail = format!("the digest of {id} is {}; read it again", request.digest);
         return Err(Problem::new(ProblemType::DigestMismatch, detail).field("digest"));
     }
-    let args = DecisionArgs::confirmed(address, request.digest.to_string(), body.comment);
-    let connection = backend.connection_in(&namespace);
-    let decided = if decision == Decision::Undo {
-        Box::pin(undo::run(&connection, &args)).await
-    } else {
-        Box::pin(decide::run(&connection, &args, decision)).await
+    let digest = request.digest.to_string();
+    let input = DecisionInput {
+        decision,
+        name: Some(&address),
+        digest: Some(&digest),
+        // The console has shown the request.
+        prompt: false,
+        comment: body.comment.as_deref(),
+        timeout: Duration::from_secs(30),
     };
+    let decided = Box::pin(decide::run_in_kubernetes(&backend.connection_in(&namespace), &input)).await;
     let after = get_request(backend, id).await?;
     match decided {
         Ok(()) => Ok(Some(after)),

@@ -6,13 +6,14 @@ use confman_translate::terms;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::decide::{DecisionArgs, check_reviewed_digest, confirm, status_digest, submit_decision};
+use super::{DecisionArgs, DecisionInput, prompt, submit_decision};
 use crate::connection::Connection;
-use crate::difference::{RequestDiff, describe};
+use crate::difference::RequestDiff;
 use crate::failure::{Failure, FailureKind};
 use crate::outcome::Decision;
 use crate::output::write;
-use crate::request::verify_digest;
+use crate::request::{status_digest, verify_digest};
+use crate::request_view::RequestView;
 use crate::{candidates, select};
 
 /// Arguments of `undo`.
@@ -22,12 +23,11 @@ use crate::{candidates, select};
     .add(ArgValueCandidates::new(candidates::undoable_requests))))]
 pub(crate) struct Undo {
     #[command(flatten)]
-    pub(super) decision: DecisionArgs,
+    pub(crate) decision: DecisionArgs,
 }
 
 /// Shows what would be restored, asks for confirmation, and undoes exactly that request.
-pub(crate) async fn run(connection: &Connection, args: &DecisionArgs) -> Result<(), Failure> {
-    let input = args.to_input(Decision::Undo);
+pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
     if input.name.is_some_and(|name| name.contains('/')) {
         return Err(FailureKind::Usage
             .with_message("give the name of a published request; governance changes cannot be undone"));
@@ -37,15 +37,15 @@ pub(crate) async fn run(connection: &Connection, args: &DecisionArgs) -> Result<
     check_window(&object)?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     verify_digest(&object, &namespace)?;
-    check_reviewed_digest(input.digest, &name, &digest)?;
+    input.check_digest(&name, &digest)?;
     if input.prompt {
         let restored = RequestDiff::from_status(&object).inverse();
-        write(&describe(&object, &namespace.spec.path, &restored, Timestamp::now()))?;
-        if !confirm(Decision::Undo, &name, &digest)? {
+        write(&RequestView::from_object(&object, &namespace.spec.path, restored, Timestamp::now()).render())?;
+        if !prompt(Decision::Undo, &name, &digest)? {
             return Err(FailureKind::Rejected.with_message("nothing was undone"));
         }
     }
-    submit_decision(connection, &object, Decision::Undo, &digest, input.options).await
+    submit_decision(connection, &object, &digest, input).await
 }
 
 fn check_window(object: &PublishRequest) -> Result<(), Failure> {

@@ -1,0 +1,99 @@
+//! Chooses a command's backend: Kubernetes objects, or in direct mode only the HTTP API of the nodes at `--url`.
+
+pub(crate) mod http_api;
+
+use std::time::Duration;
+
+use confman_api::ids::NamespacePath;
+use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use tokio::time::timeout;
+
+use crate::connection::{Connection, Options};
+use crate::credential;
+use crate::failure::{Failure, FailureKind};
+use crate::location::ConfigLocation;
+use crate::output::print_notice;
+
+/// Time limit for asking Kubernetes whether it has an object for the target.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The subject of a command, which determines whether direct mode is used.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Target<'a> {
+    /// A namespace to import or export.
+    Namespace(&'a str),
+    /// A key, or a namespace to read.
+    Location(&'a str),
+    /// A publish request, by name or ID.
+    Request(&'a str),
+    /// The command names no subject.
+    Any,
+}
+
+/// Returns whether a command should use direct mode. `--url` with a credential is also valid for commands that go
+/// through Kubernetes, so a target that has a Kubernetes object keeps using Kubernetes.
+pub(crate) async fn is_direct(options: &Options, target: Target<'_>) -> bool {
+    if options.no_kubernetes {
+        return true;
+    }
+    let names_object = match target {
+        Target::Namespace(name) | Target::Location(name) => !name.starts_with('/'),
+        Target::Request(name) => name.contains('/'),
+        Target::Any => false,
+    };
+    if options.url.is_empty() || credential::explicit(options).is_none() || options.has_kubernetes_option() {
+        return false;
+    }
+    if matches!(target, Target::Namespace(_)) && !names_object {
+        return true;
+    }
+    let Ok(connection) = Connection::open(options) else {
+        return true;
+    };
+    if names_object {
+        return false;
+    }
+    if let Ok(Ok(is_known)) = timeout(PROBE_TIMEOUT, is_in_kubernetes(&connection, target)).await {
+        return !is_known;
+    }
+    print_notice(
+        "Confman's objects cannot be read from Kubernetes, so only --url is used; --no-kubernetes skips this check",
+    );
+    true
+}
+
+async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result<bool, Failure> {
+    match target {
+        Target::Location(path) => {
+            let location = ConfigLocation::resolve(&connection.list().await?, path);
+            Ok(location.is_ok_and(|location| location.object.is_some()))
+        }
+        Target::Request(name) => {
+            let requests = connection.list::<PublishRequest>().await?;
+            let has_object = requests
+                .iter()
+                .any(|request| request.metadata.name.as_deref() == Some(name));
+            let is_http_id = name
+                .strip_prefix("pr-")
+                .is_some_and(|index| index.parse::<u64>().is_ok());
+            Ok(has_object || (!is_http_id && !requests.is_empty()))
+        }
+        Target::Namespace(_) | Target::Any => Ok(!connection.list::<ConfigNamespace>().await?.is_empty()
+            || !connection.list::<ConfmanCluster>().await?.is_empty()),
+    }
+}
+
+/// Parses the absolute path of a key or namespace.
+pub(crate) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
+    if !text.starts_with('/') {
+        return Err(
+            FailureKind::Usage.with_message(format!("without Kubernetes, give the whole path, such as /{text}"))
+        );
+    }
+    ConfigLocation::resolve(&[], text)
+}
+
+/// Parses the absolute path of a namespace.
+pub(crate) fn parse_namespace(text: &str) -> Result<NamespacePath, Failure> {
+    parse_location(text)?.as_namespace()
+}

@@ -1,0 +1,149 @@
+//! The backend of direct mode: reads, follows and decides publish requests over the nodes' HTTP API.
+
+use std::time::Duration;
+
+use confman_api::client::RequestFilter;
+use confman_api::ids::RequestId;
+use confman_api::internal::RequestState;
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_translate::inheritance;
+
+use crate::connection::Options;
+use crate::failure::{Failure, FailureKind};
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
+use crate::request::print_effective;
+use crate::request_view::status_line;
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::text::{comma_separated, sanitize};
+use crate::warnings;
+
+/// How often `--wait` polls the request.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
+    let id = RequestId::parse(name).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
+    let found = nodes.client.publish_request(&id).await;
+    let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
+    found.ok_or_else(|| {
+        FailureKind::NotFound.with_message(format!(
+            "there is no request {name}, or you hold no role there.\n`{KUBECTL_CONFMAN} review --all` lists those that are open"
+        ))
+    })
+}
+
+/// Lists the open requests that match `filter`, oldest first.
+pub(crate) async fn list_open(
+    nodes: &NodeConnection,
+    mut filter: RequestFilter,
+) -> Result<Vec<PublishRequestItem>, Failure> {
+    let mut items = Vec::new();
+    for state in [RequestState::PendingReview, RequestState::Approved] {
+        filter.state = Some(state);
+        let found = collect_pages(async |paging| nodes.client.publish_requests(&filter, &paging).await).await;
+        items.extend(found.map_err(|error| nodes.to_failure("list the requests", &error))?);
+    }
+    items.sort_by_key(|item| item.submitted_at);
+    Ok(items)
+}
+
+/// Rejects `--wait=delivered`, because only Kubernetes knows about rollouts.
+pub(crate) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
+    if wait.wait == Some(WaitUntil::Delivered) {
+        return Err(FailureKind::Usage.with_message(
+            "--wait=delivered reads the rollout from Kubernetes, and this request would go to --url alone; nothing was \
+             submitted.\nUse --wait to wait until it is published",
+        ));
+    }
+    Ok(())
+}
+
+/// Prints the status of a new request. With `--wait`, first polls until the request reaches a final state.
+pub(crate) async fn report_submission(
+    options: &Options,
+    nodes: &NodeConnection,
+    opened: PublishRequestView,
+    wait: WaitArgs,
+) -> Result<(), Failure> {
+    // Only a read returns the eligible approvers. The request is open even if this read fails.
+    let mut request = get_request(nodes, opened.id.as_str()).await.unwrap_or(opened);
+    print_effective(&inheritance::effective_lines(&request));
+    warnings::print_all(&warnings::from_response(&request.warnings));
+    with_progress(wait.timeout, "", async |progress| {
+        while wait.wait.is_some() && !request.state.is_final() {
+            progress.update(sanitize(&status_line(&request)));
+            tokio::time::sleep(POLL_INTERVAL).await;
+            match get_request(nodes, request.id.as_str()).await {
+                Ok(read) => request = read,
+                Err(failure) if failure.kind == FailureKind::Runtime => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(())
+    })
+    .await?;
+    print_outcome(options, &request, None)
+}
+
+/// Prints the status line. Fails if the request ended unpublished or was undone, unless the caller's `decision` caused
+/// that.
+fn print_outcome(options: &Options, request: &PublishRequestView, decision: Option<Decision>) -> Result<(), Failure> {
+    let is_live = request.state == RequestState::Published && request.undone.is_none();
+    let has_failed = request.state.is_final() && !is_live;
+    if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw | Decision::Undo)) {
+        return Err(FailureKind::Rejected.with_message(status_line(request)));
+    }
+    options.output.print(request, || sanitize(&status_line(request)) + "\n")
+}
+
+/// Sends a decision that is bound to the digest of `request`, and prints the outcome.
+pub(crate) async fn send_decision(
+    options: &Options,
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+    decision: Decision,
+    comment: Option<&str>,
+) -> Result<(), Failure> {
+    let (client, id) = (&nodes.client, &request.id);
+    let decided = match decision {
+        Decision::Approve => client.approve(id, request.digest, comment).await,
+        Decision::Publish => client.publish(id, request.digest, comment).await,
+        Decision::Reject => client.reject(id, Some(request.digest), comment).await,
+        Decision::Withdraw => client.withdraw(id, Some(request.digest), comment).await,
+        Decision::Undo => client.undo(id, request.digest, comment).await,
+    };
+    let mut decided = decided.map_err(|error| nodes.to_failure(&format!("{} {id}", decision.verb()), &error))?;
+    if !decided.state.is_final() {
+        // Only a read returns what the request still waits for.
+        decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
+    }
+    print_outcome(options, &decided, Some(decision))
+}
+
+/// Returns the ID of the only open request that `decision` can apply to.
+pub(crate) async fn only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
+    if decision == Decision::Undo {
+        return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));
+    }
+    let mut filter = RequestFilter::default();
+    let description = if decision == Decision::Withdraw {
+        filter.submitter = Some(nodes.whoami().await?.principal);
+        "of yours is open"
+    } else {
+        filter.waiting_for_me = true;
+        "awaits your review"
+    };
+    let mut items = list_open(nodes, filter).await?;
+    let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
+    items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
+    match items.as_slice() {
+        [only] => Ok(only.id.to_string()),
+        [] => Err(FailureKind::NotFound.with_message(format!(
+            "no request {description}.\n`{KUBECTL_CONFMAN} review --all` lists every open one"
+        ))),
+        several => Err(FailureKind::Usage.with_message(format!(
+            "more than one request {description}: name one of {}",
+            comma_separated(several.iter().map(|item| &item.id))
+        ))),
+    }
+}
