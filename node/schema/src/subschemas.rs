@@ -129,7 +129,7 @@ impl<'a> SchemaGraph<'a> {
             graph.resources.insert(document.uri.clone(), vec![&document.json]);
         }
         let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| reference_error("", &error))?;
-        graph.add_nested(registry, &root.json, String::new(), (&Arc::new(base), root.draft()))?;
+        graph.add_nested(registry, &root.json, String::new(), &Arc::new(base), root.draft())?;
         graph.nested_count = graph.subschemas.len();
         graph.resolve_references(registry)?;
         graph.check_skipped()?;
@@ -147,20 +147,21 @@ impl<'a> SchemaGraph<'a> {
         registry: &Registry<'_>,
         json: &'a Value,
         pointer: String,
-        (base, draft): (&Arc<Uri<String>>, Draft),
+        base: &Arc<Uri<String>>,
+        draft: Draft,
     ) -> Result<usize, SchemaError> {
         let draft = draft.detect(json);
         if draft == Draft::Unknown {
             return Err(SchemaError::new(join(&pointer, "$schema"), SchemaErrorKind::Dialect));
         }
         let Some(id) = draft.create_resource_ref(json).id().map(str::to_owned) else {
-            return self.add_subschema(registry, json, pointer, (Arc::clone(base), draft));
+            return self.add_subschema(registry, json, pointer, Arc::clone(base), draft);
         };
         let base = registry
             .resolve_uri(&base.as_ref().borrow(), &id)
             .map_err(|error| reference_error(&join(&pointer, draft.id_keyword()), &error))?;
         self.resources.entry(base.to_string()).or_default().push(json);
-        self.add_subschema(registry, json, pointer, (base, draft))
+        self.add_subschema(registry, json, pointer, base, draft)
     }
 
     fn add_subschema(
@@ -168,7 +169,8 @@ impl<'a> SchemaGraph<'a> {
         registry: &Registry<'_>,
         json: &'a Value,
         pointer: String,
-        (base, draft): (Arc<Uri<String>>, Draft),
+        base: Arc<Uri<String>>,
+        draft: Draft,
     ) -> Result<usize, SchemaError> {
         let index = self.subschemas.len();
         let known = *self.by_address.entry((json, base.to_string())).or_insert(index);
@@ -265,7 +267,7 @@ impl<'a> SchemaGraph<'a> {
                 self.record_skipped(pointer, child);
                 continue;
             }
-            let target = self.add_nested(registry, child, pointer, (&base, draft))?;
+            let target = self.add_nested(registry, child, pointer, &base, draft)?;
             self.subschemas[index].edges.extend(applies.map(|applies| Edge {
                 applies,
                 target,
@@ -369,7 +371,7 @@ impl<'a> SchemaGraph<'a> {
         if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
-        let document = self.add_subschema(registry, json, format!("{uri}#"), (base, draft))?;
+        let document = self.add_subschema(registry, json, format!("{uri}#"), base, draft)?;
         let Some(target) = resolver
             .lookup(reference)
             .ok()
@@ -379,7 +381,7 @@ impl<'a> SchemaGraph<'a> {
         };
         let (json, within, draft) = target.into_inner();
         let pointer = format!("{}{}", self.subschemas[document].pointer, fragment(reference));
-        self.add_subschema(registry, json, pointer, (within.base_uri(), draft))
+        self.add_subschema(registry, json, pointer, within.base_uri(), draft)
             .map(Ok)
     }
 

@@ -50,7 +50,8 @@ pub(crate) fn submission_step<V: StateView>(
 pub(crate) fn withdraw<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    (caller, comment): (Option<&Caller>, Option<&str>),
+    caller: Option<&Caller>,
+    comment: Option<&str>,
     request: &mut PublishRequest,
 ) {
     let operator = Principal::operator();

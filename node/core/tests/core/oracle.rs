@@ -74,7 +74,7 @@ impl Oracle {
                 self.keys.delete_draft(&key_path(&command.namespace, &command.key));
             }
             Command::OpenRequest(command) => {
-                self.on_open(outcome, (&command.namespace, &command.spec), &command.actor);
+                self.on_open(outcome, &command.namespace, &command.spec, &command.actor);
             }
             Command::RollBackEntry(command) => self.on_rollback(command, outcome),
             Command::ApproveRequest(review) => {

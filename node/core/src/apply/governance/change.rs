@@ -381,8 +381,8 @@ pub(crate) fn withdraw_pending<V: StateView>(
         RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => return Ok(not_granted),
         RequestState::Published => return Ok(Vec::new()),
     }
-    let cause = (Some(caller), Some("newer settings were asked for"));
-    withdraw(context, journal, cause, &mut request);
+    let comment = Some("newer settings were asked for");
+    withdraw(context, journal, Some(caller), comment, &mut request);
     Ok(not_granted)
 }
 

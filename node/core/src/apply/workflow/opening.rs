@@ -104,12 +104,12 @@ pub(crate) fn open_request<V: StateView>(
         InitialState::Pending => validate_changes(context, &submission, &keys)?,
         InitialState::AlreadyPublished | InitialState::AlreadyApplied(_) => None,
     };
-    let submitter = (submission.caller, submission.lineage);
-    let mut request = build_request(context, submission, (keys, contributors), &initial_state)?;
+    let Submission { caller, lineage, .. } = submission;
+    let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
-    store_request(context, submitter, request)
+    store_request(context, caller, lineage, request)
 }
 
 /// The requester and the users in `onBehalfOf`, none of whom may approve.
@@ -159,7 +159,7 @@ fn resolve_change<V: StateView>(
             state.is_unchanged = live.is_some() && live_digest(live.as_ref()) == digest;
         }
         Operation::Rollback => {
-            let version = rollback_target(context, (namespace, key), live.as_ref(), change.to_version.unwrap_or(0))?;
+            let version = rollback_target(context, namespace, key, live.as_ref(), change.to_version.unwrap_or(0))?;
             (state.value, state.is_sensitive) = (version.value, version.is_sensitive);
         }
         Operation::Delete => state.is_unchanged = live.is_none() && submission.object.is_some(),
@@ -281,7 +281,8 @@ fn validate_changes<V: StateView>(
 fn build_request<V: StateView>(
     context: &Context<'_, V>,
     submission: Submission<'_>,
-    (keys, contributors): (Vec<ProposedChange>, BTreeSet<Principal>),
+    keys: Vec<ProposedChange>,
+    contributors: BTreeSet<Principal>,
     initial_state: &InitialState,
 ) -> Result<PublishRequest, Rejection> {
     let Submission {
@@ -376,7 +377,8 @@ pub(crate) fn applied_spec(request: &PublishRequest) -> Option<Change> {
 
 fn store_request<V: StateView>(
     context: &Context<'_, V>,
-    (caller, lineage): (&Caller, &Lineage),
+    caller: &Caller,
+    lineage: &Lineage,
     request: PublishRequest,
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
@@ -401,7 +403,8 @@ fn store_request<V: StateView>(
 /// deleted.
 pub(crate) fn rollback_target<V: StateView>(
     context: &Context<'_, V>,
-    (namespace, key): (&NamespacePath, &ConfigKey),
+    namespace: &NamespacePath,
+    key: &ConfigKey,
     live: Option<&VersionHead>,
     number: u64,
 ) -> ApplyResult<Version, V> {

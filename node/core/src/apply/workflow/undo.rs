@@ -150,7 +150,7 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Ap
     // Until cluster version 3, an exact undo could store a secret in plain text.
     let allows_plain = is_exact && effect.is_none();
     for (position, requested) in (1..).zip(request.effective_changes()) {
-        let change = restore_key(context, &mut journal, &undo, (&requested, &by), allows_plain)?;
+        let change = restore_key(context, &mut journal, &undo, &requested, &by, allows_plain)?;
         journal.record(event.clone().for_change(&requested, position).change(change));
     }
     journal.index_for_descendants(effect);
@@ -197,7 +197,8 @@ fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     undo: &Undo<'_>,
-    (requested, by): (&RequestedChange<'_>, &Principal),
+    requested: &RequestedChange<'_>,
+    by: &Principal,
     allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);

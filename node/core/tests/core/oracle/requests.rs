@@ -55,7 +55,8 @@ impl Oracle {
         let namespace = claimed.expect("a declared namespace").clone();
         self.track_request(
             command.request_id.as_str(),
-            (&namespace, &command.spec),
+            &namespace,
+            &command.spec,
             &statement.user.actor(),
         );
     }
@@ -68,14 +69,14 @@ impl Oracle {
             to_version: Some(command.to_version),
             ..spec(command.namespace.as_str(), command.key.as_str(), "0")
         };
-        self.on_open(outcome, (&command.namespace, &spec), &command.actor);
+        self.on_open(outcome, &command.namespace, &spec, &command.actor);
     }
 
-    pub(super) fn on_open(&mut self, outcome: &Outcome, what: (&NamespacePath, &RequestSpec), by: &Actor) {
-        self.track_request(request(outcome).id.as_str(), what, by);
+    pub(super) fn on_open(&mut self, outcome: &Outcome, namespace: &NamespacePath, spec: &RequestSpec, by: &Actor) {
+        self.track_request(request(outcome).id.as_str(), namespace, spec, by);
     }
 
-    fn track_request(&mut self, id: &str, (namespace, spec): (&NamespacePath, &RequestSpec), actor: &Actor) {
+    fn track_request(&mut self, id: &str, namespace: &NamespacePath, spec: &RequestSpec, actor: &Actor) {
         let at = namespace.as_str();
         self.assert_role(actor, Role::Editor, namespace);
         let login = actor.principal.clone();

@@ -84,7 +84,7 @@ fn add_stamp_keys<V: StateView>(
 fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut Journal) -> ApplyResult<(), V> {
     for id in context.view.open_requests().map_err(ApplyError::Storage)? {
         let mut request = context.request(&id)?;
-        withdraw(context, journal, (None, Some(CLUSTER_RECOVERED)), &mut request);
+        withdraw(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
     }
     Ok(())
 }

@@ -56,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         approvers: Vec::new(),
         is_sensitive: rules.is_hidden(),
     };
-    publish_unreviewed(context, (&caller, &target), new, (live.as_ref(), WriteKind::DIRECT))
+    publish_unreviewed(context, &caller, &target, new, live.as_ref(), WriteKind::DIRECT)
 }
 
 /// How an unreviewed write appears in the audit log and in webhooks.
@@ -104,9 +104,11 @@ pub(crate) fn check_precondition(expected: Precondition, current: Option<Digest>
 /// Publishes `new` without review, unless a freeze applies, and records the audit event and webhook deliveries.
 pub(crate) fn publish_unreviewed<V: StateView>(
     context: &Context<'_, V>,
-    (caller, target): (&Caller, &ValidationTarget<'_>),
+    caller: &Caller,
+    target: &ValidationTarget<'_>,
     new: NewVersion<'_>,
-    (live, kind): (Option<&VersionHead>, WriteKind),
+    live: Option<&VersionHead>,
+    kind: WriteKind,
 ) -> ApplyResult<StateUpdate, V> {
     let ValidationTarget { lineage, effect, .. } = *target;
     check_not_held(None, lineage, context.time)?;

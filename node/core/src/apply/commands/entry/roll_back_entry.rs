@@ -59,8 +59,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         );
     }
     let live = context.live_head(&command.namespace, &command.key)?;
-    let key_path = (&command.namespace, &command.key);
-    let old = rollback_target(context, key_path, live.as_ref(), command.to_version)?;
+    let (namespace, key) = (&command.namespace, &command.key);
+    let old = rollback_target(context, namespace, key, live.as_ref(), command.to_version)?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
@@ -91,7 +91,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         event: WebhookEvent::RolledBack,
         comment: Some(note),
     };
-    publish_unreviewed(context, (&caller, &target), new, (live.as_ref(), kind))
+    publish_unreviewed(context, &caller, &target, new, live.as_ref(), kind)
 }
 
 fn rollback_spec(command: &RollBackEntry) -> RequestSpec {

@@ -56,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
         },
     }
     let mut journal = Journal::new(context);
-    withdraw(context, &mut journal, (caller.as_ref(), comment), &mut request);
+    withdraw(context, &mut journal, caller.as_ref(), comment, &mut request);
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
