@@ -14,11 +14,11 @@ pub struct Backup {
     #[garde(dive)]
     pub destination: BackupPlace,
     /// Seconds between backups; 0 means on demand only. Default: 86400 (daily).
-    #[serde(default = "a_day")]
+    #[serde(default = "default_interval_seconds")]
     #[garde(range(min = 0, max = 31_536_000))]
     pub interval_seconds: i64,
     /// Number of backups to retain: 1 to 1000. Default: 7.
-    #[serde(default = "seven")]
+    #[serde(default = "default_keep")]
     #[garde(range(min = 1, max = 1000))]
     pub keep: i32,
 }
@@ -73,12 +73,10 @@ pub struct BackupPlace {
     pub claim_name: Option<String>,
 }
 
-/// Default of `intervalSeconds`.
-fn a_day() -> i64 {
+fn default_interval_seconds() -> i64 {
     24 * 60 * 60
 }
 
-/// Default of `keep`.
-fn seven() -> i32 {
+fn default_keep() -> i32 {
     7
 }

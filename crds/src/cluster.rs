@@ -58,7 +58,7 @@ use crate::workflow::{HistoryRetention, Workflow};
 #[garde(allow_unvalidated)]
 pub struct ConfmanClusterSpec {
     /// Number of nodes: 1, 3, 5 or 7. The operator adds and removes nodes one at a time, without downtime. Default: 3.
-    #[serde(default = "three")]
+    #[serde(default = "default_replicas")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self in [1, 3, 5, 7]", "message": "replicas must be 1, 3, 5 or 7: an even number tolerates no more failures"}
     ]))]
@@ -186,8 +186,7 @@ pub struct ConfmanClusterSpec {
     pub adopt_cluster_id: Option<String>,
 }
 
-/// Default of `replicas`.
-fn three() -> i32 {
+fn default_replicas() -> i32 {
     3
 }
 
@@ -223,7 +222,7 @@ pub struct Defaults {
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
     /// Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.
-    #[serde(default = "ten_gibibytes")]
+    #[serde(default = "default_storage_size")]
     #[schemars(regex(pattern = r"^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$"))]
     #[garde(length(chars, min = 1, max = 32))]
     pub size: String,
@@ -236,14 +235,13 @@ pub struct Storage {
 impl Default for Storage {
     fn default() -> Self {
         Self {
-            size: ten_gibibytes(),
+            size: default_storage_size(),
             storage_class_name: None,
         }
     }
 }
 
-/// Default of `storage.size`.
-fn ten_gibibytes() -> String {
+fn default_storage_size() -> String {
     "10Gi".to_owned()
 }
 

@@ -68,7 +68,7 @@ pub struct ConfigNamespaceSpec {
     pub owner: Option<String>,
     /// Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
     /// Default: true.
-    #[serde(default = "inherits")]
+    #[serde(default = "default_inherit")]
     pub inherit: bool,
     /// Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
     /// or `key:NAME`.
@@ -114,8 +114,7 @@ pub struct ConfigNamespaceSpec {
     pub watch: Option<Watch>,
 }
 
-/// Default of `inherit`.
-fn inherits() -> bool {
+fn default_inherit() -> bool {
     true
 }
 

@@ -13,10 +13,10 @@ use crate::validation::byte_limit;
 pub struct Workflow {
     /// Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
     /// unreviewed. Default: true.
-    #[serde(default = "approval_is_required")]
+    #[serde(default = "default_require_approval")]
     pub require_approval: bool,
     /// Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.
-    #[serde(default = "one")]
+    #[serde(default = "default_min_approvers")]
     #[garde(range(min = 1, max = 16))]
     pub min_approvers: i32,
     /// See [`PublishMode`], whose description the CRD shows.
@@ -72,11 +72,11 @@ pub struct Freeze {
     pub reason: Option<String>,
 }
 
-fn approval_is_required() -> bool {
+fn default_require_approval() -> bool {
     true
 }
 
-fn one() -> i32 {
+fn default_min_approvers() -> i32 {
     1
 }
 

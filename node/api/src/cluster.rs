@@ -7,7 +7,7 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::internal::MemberRole;
+use crate::internal::{MemberRole, first_version};
 use crate::validation::{check_peer_address, node_id};
 
 /// The cluster's status as the responding node sees it, with each member's own report.
@@ -31,11 +31,6 @@ pub struct ClusterStatusView {
     pub committed_index: u64,
     /// All members of the cluster.
     pub members: Vec<ClusterMemberView>,
-}
-
-/// The cluster version assumed for nodes that do not report one.
-const fn first_version() -> u16 {
-    1
 }
 
 /// One member of the cluster.

@@ -6,6 +6,7 @@
 pub(crate) mod client { pub use crate::client::{FormattedValue as Represented, GovernedResult as Governed, LongPollChange as WaitedChange, LongPollResult as Waited, OperatorClient as CourierClient, OperatorClientOptions as CourierOptions, RollbackResult as RolledBack, WatchEvent as Watched}; }
 pub(crate) mod cursor { pub use crate::cursor::{decode as read, encode as write}; }
 pub(crate) mod internal { pub use crate::internal::{ClusterGovernanceStatus as ClusterStanding, CommandResponse as Recorded, InitialiseRequest as Initialise}; }
+pub(crate) mod limits { pub use crate::limits::{REQUESTS_SCANNED as REQUESTS_LOOKED_AT, STALL_TIME as STANDSTILL, WATCHES_PER_PRINCIPAL as WATCHES_OF_ONE}; }
 pub(crate) mod projection { pub use crate::projection::{CompareResponse as Compared, NamespaceStatus as NamespaceStanding}; }
 pub(crate) mod target { pub use crate::target::strip_route_prefix as behind; }
 pub(crate) mod webhook { pub use crate::webhook::AddressClass as Reach; }

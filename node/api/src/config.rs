@@ -138,7 +138,7 @@ fn write_value(value: &ConfigValue, out: &mut Vec<u8>) {
 #[garde(allow_unvalidated)]
 pub struct MetaPatch {
     /// Free-form description of the key.
-    #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::diff::present", skip_serializing_if = "Option::is_none")]
     pub description: Option<Option<String>>,
     /// Replaces all tags.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -149,15 +149,6 @@ pub struct MetaPatch {
     /// Replaces the set of pinned versions, which history retention never deletes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pins: Option<BTreeSet<u64>>,
-}
-
-/// Deserializes a present field as `Some`, even if it is `null`.
-#[expect(
-    clippy::option_option,
-    reason = "an absent field, null and a string all differ (RFC 7396)"
-)]
-fn given<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {
-    Option::deserialize(deserializer).map(Some)
 }
 
 impl MetaPatch {

@@ -151,7 +151,8 @@ pub struct ClusterGovernanceStatus {
     pub cluster_version: u16,
 }
 
-const fn first_version() -> u16 {
+/// The cluster version assumed for nodes that do not report one.
+pub(crate) const fn first_version() -> u16 {
     confman_core::cluster::FIRST_VERSION
 }
 

@@ -9,6 +9,8 @@ use confman_core::publish_request::RequestSpec;
 use confman_core::schema::MAX_SCHEMA_BYTES_V2;
 use confman_core::value::ConfigValue;
 
+pub use crate::compat::limits::*;
+
 /// A named limit of the HTTP API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
@@ -72,10 +74,10 @@ limits! {
     STREAMS = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
     LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout.";
     WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`); 16 per MiB if the memory limit is under 1 GiB.";
-    WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most streams and long polls of one principal: three quarters of `watches` (`--max-watches-per-principal`).";
+    WATCHES_PER_PRINCIPAL = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most streams and long polls of one principal: three quarters of `watches` (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
     HEARTBEAT = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";
-    STANDSTILL = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
+    STALL_TIME = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
     WRITES = "writes", 4_096, "writes", "Most writes waiting to commit per node.";
     PAGE = "page", 1_000, "items", "Most items on a page.";
     PAGE_DEFAULT = "page-default", 100, "items", "Default page size.";
@@ -83,7 +85,7 @@ limits! {
     PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap` (the Kubernetes limit).";
     VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values in an effective view in a format other than JSON.";
     SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
-    REQUESTS_LOOKED_AT = "requests-looked-at", 1_000, "requests",
+    REQUESTS_SCANNED = "requests-looked-at", 1_000, "requests",
         "Most publish requests scanned for one page of their list.";
     CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";
     AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events scanned for one page; it may be empty and have a cursor.";

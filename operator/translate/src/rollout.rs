@@ -11,6 +11,7 @@ use confman_api::safeguards::{
 use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
 use super::FieldError;
+use super::terms::parse_period;
 
 /// Maximum length of a `ConfigMap` name.
 const MAX_NAME_BYTES: usize = 253;
@@ -46,11 +47,6 @@ pub struct WatchSettings {
     pub bake: Period,
     /// How long a pod may be unready.
     pub deadline: Period,
-}
-
-fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
-    let parsed = text.map(Period::parse).transpose();
-    parsed.map_err(|error| FieldError::new(field, error))
 }
 
 fn parse_deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
