@@ -48,6 +48,25 @@ pub enum Credential {
 ///
 /// Each method sends one request, and returns a [`ClientError`] if it is rejected, fails or gets no response. Anything
 /// that the caller may not read appears not to exist: the result is `None`, or a problem with status 404.
+///
+/// ```no_run
+/// use confman_api::client::{Client, ClientOptions, Credential};
+/// use confman_api::ids::{ConfigKey, NamespacePath};
+///
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// let client = Client::new(&ClientOptions {
+///     endpoints: vec!["http://localhost:8080".to_owned()],
+///     credential: Credential::ApiKey(std::env::var("CONFMAN_API_KEY")?),
+///     ca_pem: None,
+///     timeout: std::time::Duration::from_secs(15),
+/// })?;
+/// let namespace = NamespacePath::parse("/teams/payments")?;
+/// if let Some(found) = client.value(&namespace, &ConfigKey::parse("rate-limit")?).await? {
+///     let limit: u32 = serde_json::from_str(found.value.get())?;
+///     println!("{limit} at version {}", found.version);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone)]
 pub struct Client {
     pub(super) transport: Transport,

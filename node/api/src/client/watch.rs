@@ -67,6 +67,28 @@ pub struct Watch {
 
 impl Client {
     /// Watches a namespace.
+    ///
+    /// ```no_run
+    /// use confman_api::client::{Client, WatchEvent, WatchOptions};
+    /// use confman_api::ids::NamespacePath;
+    ///
+    /// # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
+    /// let mut watch = client.watch(WatchOptions {
+    ///     namespace: NamespacePath::parse("/teams/payments")?,
+    ///     recursive: false,
+    ///     kinds: Vec::new(),
+    ///     values: true,
+    ///     from: None,
+    /// });
+    /// loop {
+    ///     match watch.next().await? {
+    ///         WatchEvent::Ready(index) => println!("list the values at index {index}"),
+    ///         WatchEvent::Change(_, change) => println!("{:?} is now {:?}", change.key, change.value),
+    ///         WatchEvent::Reset(reset) => println!("list them again at index {}", reset.index),
+    ///     }
+    /// }
+    /// # }
+    /// ```
     pub fn watch(&self, options: WatchOptions) -> Watch {
         let WatchOptions {
             namespace,
