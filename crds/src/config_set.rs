@@ -11,104 +11,90 @@ use serde::{Deserialize, Serialize};
 use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
 use crate::rollout_status::Delivery;
 use crate::schema;
+use crate::terms::{Terms, with_terms};
 use crate::validation::byte_limit;
 
-/// The desired values of a set of keys in one config namespace.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
-#[kube(
-    group = "confman.io",
-    version = "v1alpha1",
-    kind = "ConfigSet",
-    doc = "The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.",
-    namespaced,
-    status = "ConfigSetStatus",
-    shortname = "cset",
-    category = "confman",
-    printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
-    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
-    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
-    printcolumn = r#"{"name":"Request","type":"string","jsonPath":".status.request"}"#,
-    printcolumn = r#"{"name":"Edited by","type":"string","jsonPath":".spec.edit.requestedBy.username","priority":1}"#,
-    printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
-    printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
-)]
-#[serde(rename_all = "camelCase")]
-#[schemars(extend("x-kubernetes-validations" = [
-    {"rule": "self.namespaceRef == oldSelf.namespaceRef", "message": "namespaceRef is immutable; create another ConfigSet"}
-]))]
-#[garde(allow_unvalidated)]
-pub struct ConfigSetSpec {
-    /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
-    #[garde(dive)]
-    pub namespace_ref: NamespaceRef,
-    /// Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(schema_with = "schema::any_object")]
-    pub values: BTreeMap<String, serde_json::Value>,
-    /// Map of key to JSON text. Use it for content that Kubernetes would alter in `values`: `null` and very large
-    /// numbers.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub json_values: BTreeMap<String, String>,
-    /// Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub secret_refs: BTreeMap<String, String>,
-    /// Map of key to bytes in base64.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub binary_values: BTreeMap<String, String>,
-    /// Reason for the last edit: at most 2048 bytes. Changing only this field creates no request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(adapt(byte_limit), length(bytes, max = 2048))]
-    pub reason: Option<String>,
-    /// User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
-    pub on_behalf_of: Vec<String>,
-    /// Also request the deletion of keys that this object has published and no longer lists. Default: false.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub prune: bool,
-    /// The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
-    /// Default: `workflow.defaultUndoWindow`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
-    pub undo_window: Option<String>,
-    /// Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
-    /// Default: false.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore
-    /// it. Default: once approved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64))]
-    pub publish_at: Option<String>,
-    /// The last edit of the values. Written by admission only.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub edit: Option<ConfigSetEdit>,
+with_terms! {
+    config_set:
+    /// The desired values of a set of keys in one config namespace.
+    #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
+    #[kube(
+        group = "confman.io",
+        version = "v1alpha1",
+        kind = "ConfigSet",
+        doc = "The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.",
+        namespaced,
+        status = "ConfigSetStatus",
+        shortname = "cset",
+        category = "confman",
+        printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
+        printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
+        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
+        printcolumn = r#"{"name":"Request","type":"string","jsonPath":".status.request"}"#,
+        printcolumn = r#"{"name":"Edited by","type":"string","jsonPath":".spec.edit.requestedBy.username","priority":1}"#,
+        printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
+        printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
+    )]
+    #[serde(rename_all = "camelCase")]
+    #[schemars(extend("x-kubernetes-validations" = [
+        {"rule": "self.namespaceRef == oldSelf.namespaceRef", "message": "namespaceRef is immutable; create another ConfigSet"}
+    ]))]
+    #[garde(allow_unvalidated)]
+    pub struct ConfigSetSpec {
+        /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
+        #[garde(dive)]
+        pub namespace_ref: NamespaceRef,
+        /// Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[schemars(schema_with = "schema::any_object")]
+        pub values: BTreeMap<String, serde_json::Value>,
+        /// Map of key to JSON text. Use it for content that Kubernetes would alter in `values`: `null` and very large
+        /// numbers.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub json_values: BTreeMap<String, String>,
+        /// Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub secret_refs: BTreeMap<String, String>,
+        /// Map of key to bytes in base64.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub binary_values: BTreeMap<String, String>,
+        /// Reason for the last edit: at most 2048 bytes. Changing only this field creates no request.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(adapt(byte_limit), length(bytes, max = 2048))]
+        pub reason: Option<String>,
+        /// User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
+        pub on_behalf_of: Vec<String>,
+        /// Also request the deletion of keys that this object has published and no longer lists. Default: false.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub prune: bool,
+    }
+    after_terms {
+        /// The last edit of the values. Written by admission only.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub edit: Option<ConfigSetEdit>,
+    }
 }
 
-/// Metadata of one edit of a `ConfigSet`, which the edit's `PublishRequest` carries along with the values.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct ConfigSetEdit {
-    /// The user who made the edit, as the API server authenticated them.
-    pub requested_by: RequestedBy,
-    /// `spec.reason` at the time of the edit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// `spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub contributors: Vec<String>,
-    /// The keys that `prune` deletes.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub deletes: Vec<String>,
-    /// `spec.undoWindow` at the time of the edit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undo_window: Option<String>,
-    /// `spec.autoUndo` at the time of the edit.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// `spec.publishAt` at the time of the edit, unless it was already in the past.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub publish_at: Option<String>,
+with_terms! {
+    edit:
+    /// Metadata of one edit of a `ConfigSet`, which the edit's `PublishRequest` carries along with the values.
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "camelCase")]
+    pub struct ConfigSetEdit {
+        /// The user who made the edit, as the API server authenticated them.
+        pub requested_by: RequestedBy,
+        /// `spec.reason` at the time of the edit.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub reason: Option<String>,
+        /// `spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub contributors: Vec<String>,
+        /// The keys that `prune` deletes.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub deletes: Vec<String>,
+    }
 }
 
 /// The observed state of a `ConfigSet`: how the live values compare with its spec.

@@ -4,6 +4,25 @@
 //! The five kinds are [`ConfmanCluster`], [`ConfigNamespace`], [`PublishRequest`], [`ConfigSet`] and [`ConfmanLogin`].
 //! [`manifest::all`] generates the templates of `charts/confman-crds` from these types, and their doc comments become
 //! the descriptions that `kubectl explain` shows.
+//!
+//! # Example
+//!
+//! Build a [`ConfigSet`] and check its limits. Create it with `kube::Api`, like any other resource.
+//!
+//! ```
+//! use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef, validate};
+//!
+//! let spec = ConfigSetSpec {
+//!     namespace_ref: NamespaceRef { name: "payments".to_owned() },
+//!     values: [("rate-limit".to_owned(), serde_json::json!(100))].into(),
+//!     prune: true,
+//!     ..ConfigSetSpec::default()
+//! };
+//! let set = ConfigSet::new("checkout", spec);
+//! assert_eq!(validate("spec", &set.spec), Ok(()));
+//! ```
+//!
+//! [`PublishRequestSpec::from_changes`] shows a one-off change.
 
 #![warn(missing_docs)]
 
@@ -27,6 +46,7 @@ mod requests;
 mod rollout;
 mod rollout_status;
 mod schema;
+mod terms;
 mod tls;
 mod validation;
 mod webhook;
@@ -64,6 +84,7 @@ pub use rollout_status::{
     CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus,
     StageStatus, WatchProgress, WorkloadStatus,
 };
+pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};

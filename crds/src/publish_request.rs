@@ -10,152 +10,139 @@ use serde::{Deserialize, Serialize};
 
 use crate::rollout_status::Delivery;
 use crate::schema;
+use crate::terms::{Terms, with_terms};
 use crate::validation::{byte_limit, object_name};
 
-/// The requested change. Immutable.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
-#[kube(
-    group = "confman.io",
-    version = "v1alpha1",
-    kind = "PublishRequest",
-    doc = "A request to publish a change of one key, or of several atomically. Creating it submits it; reviewers approve it in its status.",
-    namespaced,
-    status = "PublishRequestStatus",
-    shortname = "cpr",
-    category = "confman",
-    printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
-    printcolumn = r#"{"name":"Key","type":"string","jsonPath":".spec.key"}"#,
-    printcolumn = r#"{"name":"State","type":"string","jsonPath":".status.state"}"#,
-    printcolumn = r#"{"name":"Approvals","type":"integer","jsonPath":".status.countedApprovals"}"#,
-    printcolumn = r#"{"name":"Needed","type":"integer","jsonPath":".status.requiredApprovals"}"#,
-    printcolumn = r#"{"name":"Version","type":"integer","jsonPath":".status.publishedVersion"}"#,
-    printcolumn = r#"{"name":"Requested by","type":"string","jsonPath":".spec.requestedBy.username"}"#,
-    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason","priority":1}"#,
-    printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
-    printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
-)]
-#[serde(rename_all = "camelCase")]
-#[schemars(extend("x-kubernetes-validations" = [
-    {"rule": "self == oldSelf", "message": "spec is immutable: what people review must not change; make a new request, or keep the value in a ConfigSet"},
-    {"rule": "has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key) && has(self.operation)",
-     "message": "give either key and operation, or changes"},
-    {"rule": "[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.operation) && self.operation == 'Put' ? 1 : 0)",
-     "message": "operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"},
-    {"rule": "has(self.toVersion) == (has(self.operation) && self.operation == 'Rollback')",
-     "message": "toVersion is the version that operation Rollback goes back to; no other operation has one"}
-]))]
-#[garde(allow_unvalidated)]
-pub struct PublishRequestSpec {
-    /// The `ConfigNamespace` in the same Kubernetes namespace.
-    #[garde(dive)]
-    pub namespace_ref: NamespaceRef,
-    /// The key: up to 253 bytes of visible characters and inner spaces, without `/`.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    #[garde(length(chars, max = 253))]
-    pub key: String,
-    /// `Put` a new value, `Delete` the key, or `Rollback` to an earlier version.
-    #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub operation: String,
-    /// Any JSON value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "schema::any_json")]
-    pub value: Option<serde_json::Value>,
-    /// The value as JSON text, kept exactly as written: at most 131072 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, min = 1, max = 131_072))]
-    pub json: Option<String>,
-    /// The value as a string: at most 131072 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, max = 131_072))]
-    pub text: Option<String>,
-    /// The value as bytes in base64: at most 131072 bytes decoded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, max = 174_768))]
-    pub binary: Option<String>,
-    /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$"))]
-    #[garde(length(chars, max = 2048))]
-    pub secret_ref: Option<String>,
-    /// Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(dive)]
-    pub draft: Option<DraftRef>,
-    /// The version to roll back to. Only for `Rollback`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(range(min = 1))]
-    pub to_version: Option<i64>,
-    /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-    /// the version that deleted the key. Default: the live version at submission.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(range(min = 0))]
-    pub expected_version: Option<i64>,
-    /// The content revision that the config namespace must still have: a later change of any of its keys supersedes the
-    /// request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(range(min = 0))]
-    pub expected_revision: Option<i64>,
-    /// A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
-    /// fields.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("minItems" = 1))]
-    #[garde(length(max = 2000), dive)]
-    pub changes: Vec<KeyChange>,
-    /// Reason for the change: at most 2048 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(adapt(byte_limit), length(bytes, max = 2048))]
-    pub reason: Option<String>,
-    /// User names of the people on whose behalf it is submitted. They cannot approve it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "set"))]
-    #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
-    pub on_behalf_of: Vec<String>,
-    /// How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
-    /// undo. Default: `workflow.defaultUndoWindow`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
-    pub undo_window: Option<String>,
-    /// Undo the change automatically if its rollout or watch fails within the undo window. Default: false.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64))]
-    pub publish_at: Option<String>,
-    /// The requester, as the API server authenticated them. Written by admission only.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub requested_by: Option<RequestedBy>,
-    /// The `ConfigSet` whose edit this is. Only the operator creates such requests.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(dive)]
-    pub config_set_ref: Option<ConfigSetRef>,
+with_terms! {
+    request:
+    /// The requested change. Immutable.
+    #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
+    #[kube(
+        group = "confman.io",
+        version = "v1alpha1",
+        kind = "PublishRequest",
+        doc = "A request to publish a change of one key, or of several atomically. Creating it submits it; reviewers approve it in its status.",
+        namespaced,
+        status = "PublishRequestStatus",
+        shortname = "cpr",
+        category = "confman",
+        printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
+        printcolumn = r#"{"name":"Key","type":"string","jsonPath":".spec.key"}"#,
+        printcolumn = r#"{"name":"State","type":"string","jsonPath":".status.state"}"#,
+        printcolumn = r#"{"name":"Approvals","type":"integer","jsonPath":".status.countedApprovals"}"#,
+        printcolumn = r#"{"name":"Needed","type":"integer","jsonPath":".status.requiredApprovals"}"#,
+        printcolumn = r#"{"name":"Version","type":"integer","jsonPath":".status.publishedVersion"}"#,
+        printcolumn = r#"{"name":"Requested by","type":"string","jsonPath":".spec.requestedBy.username"}"#,
+        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason","priority":1}"#,
+        printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
+        printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
+    )]
+    #[serde(rename_all = "camelCase")]
+    #[schemars(extend("x-kubernetes-validations" = [
+        {"rule": "self == oldSelf", "message": "spec is immutable: what people review must not change; make a new request, or keep the value in a ConfigSet"},
+        {"rule": "has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key) && has(self.operation)",
+         "message": "give either key and operation, or changes"},
+        {"rule": "[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.operation) && self.operation == 'Put' ? 1 : 0)",
+         "message": "operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"},
+        {"rule": "has(self.toVersion) == (has(self.operation) && self.operation == 'Rollback')",
+         "message": "toVersion is the version that operation Rollback goes back to; no other operation has one"}
+    ]))]
+    #[garde(allow_unvalidated)]
+    pub struct PublishRequestSpec {
+        /// The `ConfigNamespace` in the same Kubernetes namespace.
+        #[garde(dive)]
+        pub namespace_ref: NamespaceRef,
+        /// The key: up to 253 bytes of visible characters and inner spaces, without `/`.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        #[garde(length(chars, max = 253))]
+        pub key: String,
+        /// `Put` a new value, `Delete` the key, or `Rollback` to an earlier version.
+        #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        pub operation: String,
+        /// Any JSON value.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(schema_with = "schema::any_json")]
+        pub value: Option<serde_json::Value>,
+        /// The value as JSON text, kept exactly as written: at most 131072 bytes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(length(chars, min = 1, max = 131_072))]
+        pub json: Option<String>,
+        /// The value as a string: at most 131072 bytes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(length(chars, max = 131_072))]
+        pub text: Option<String>,
+        /// The value as bytes in base64: at most 131072 bytes decoded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(length(chars, max = 174_768))]
+        pub binary: Option<String>,
+        /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$"))]
+        #[garde(length(chars, max = 2048))]
+        pub secret_ref: Option<String>,
+        /// Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(dive)]
+        pub draft: Option<DraftRef>,
+        /// The version to roll back to. Only for `Rollback`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(range(min = 1))]
+        pub to_version: Option<i64>,
+        /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+        /// the version that deleted the key. Default: the live version at submission.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(range(min = 0))]
+        pub expected_version: Option<i64>,
+        /// The content revision that the config namespace must still have: a later change of any of its keys supersedes the
+        /// request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(range(min = 0))]
+        pub expected_revision: Option<i64>,
+        /// A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
+        /// fields.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(extend("minItems" = 1))]
+        #[garde(length(max = 2000), dive)]
+        pub changes: Vec<KeyChange>,
+        /// Reason for the change: at most 2048 bytes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(adapt(byte_limit), length(bytes, max = 2048))]
+        pub reason: Option<String>,
+        /// User names of the people on whose behalf it is submitted. They cannot approve it.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(extend("x-kubernetes-list-type" = "set"))]
+        #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
+        pub on_behalf_of: Vec<String>,
+    }
+    after_terms {
+        /// The requester, as the API server authenticated them. Written by admission only.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub requested_by: Option<RequestedBy>,
+        /// The `ConfigSet` whose edit this is. Only the operator creates such requests.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(dive)]
+        pub config_set_ref: Option<ConfigSetRef>,
+    }
 }
 
 impl PublishRequestSpec {
     /// Creates the spec of a change set, with all optional fields unset.
+    ///
+    /// ```
+    /// use confman_crds::{KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec};
+    ///
+    /// let change = KeyChange { key: "rate-limit".to_owned(), value: Some(100.into()), ..KeyChange::default() };
+    /// let mut spec = PublishRequestSpec::from_changes(NamespaceRef { name: "payments".to_owned() }, vec![change]);
+    /// spec.undo_window = Some("1h".to_owned());
+    /// let request = PublishRequest::new("raise-rate-limit", spec);
+    /// assert!(request.spec.keys().eq(["rate-limit"]));
+    /// ```
     pub fn from_changes(namespace_ref: NamespaceRef, changes: Vec<KeyChange>) -> Self {
         Self {
             namespace_ref,
-            key: String::new(),
-            operation: String::new(),
-            value: None,
-            json: None,
-            text: None,
-            binary: None,
-            secret_ref: None,
-            draft: None,
-            to_version: None,
-            expected_version: None,
-            expected_revision: None,
             changes,
-            reason: None,
-            on_behalf_of: Vec::new(),
-            undo_window: None,
-            auto_undo: false,
-            publish_at: None,
-            requested_by: None,
-            config_set_ref: None,
+            ..Self::default()
         }
     }
 
@@ -217,7 +204,7 @@ pub struct KeyChange {
 }
 
 /// A `ConfigNamespace` in the same Kubernetes namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceRef {
     /// Name of the `ConfigNamespace`.
@@ -246,7 +233,7 @@ pub struct DraftRef {
 }
 
 /// The requester's identity, with admission's MAC over that identity, the spec and the object's name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RequestedBy {
     /// User name.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath, Period, RequestId, Timestamp};
-use confman_core::publish_request::{Operation, RequestedChange};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use confman_core::publish_request::{Operation, RequestedChange, Terms};
 use confman_core::value::{ConfigValue, ValueType};
 use garde::Validate;
 use serde::{Deserialize, Serialize};
@@ -12,52 +12,44 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::diff::present;
+use crate::terms::with_terms;
 
-/// Submits a change set: one review publishes all of its keys or none. Give exactly one of `changes`, `reverts` and `restoreTo`.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[garde(allow_unvalidated)]
-pub struct ChangeSetBody {
-    /// Config namespace of the keys.
-    #[schema(value_type = String)]
-    pub namespace: NamespacePath,
-    /// 1 to 2000 changes, each of a different key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub changes: Option<Vec<KeyChangeBody>>,
-    /// ID of a published request to revert. Rejected if one of its keys has changed since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub reverts: Option<RequestId>,
-    /// Restores the values that the namespace had at this time, and deletes the keys added since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub restore_to: Option<Timestamp>,
-    /// The content revision that the namespace must have at submission and at publication, as returned by a dry run of
-    /// `restoreTo`. `restoreTo` sets it automatically.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expected_revision: Option<u64>,
-    /// Reason for the change: at most 2 KiB.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// ID of the rejected, withdrawn or superseded request that this one resubmits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub resubmits: Option<RequestId>,
-    /// Subjects on whose behalf the request is submitted. They cannot approve it.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub on_behalf_of: BTreeSet<String>,
-    /// How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`
-    /// opts out of the namespace's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
-    pub undo_window: Option<Period>,
-    /// Lets the operator undo the change within the undo window if its rollout or watch fails.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// Publishes the change at this time, once it is approved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub publish_at: Option<Timestamp>,
+with_terms! {
+    body:
+    /// Submits a change set: one review publishes all of its keys or none. Give exactly one of `changes`, `reverts` and `restoreTo`.
+    #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
+    #[serde(rename_all = "camelCase", deny_unknown_fields)]
+    #[garde(allow_unvalidated)]
+    pub struct ChangeSetBody {
+        /// Config namespace of the keys.
+        #[schema(value_type = String)]
+        pub namespace: NamespacePath,
+        /// 1 to 2000 changes, each of a different key.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub changes: Option<Vec<KeyChangeBody>>,
+        /// ID of a published request to revert. Rejected if one of its keys has changed since.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub reverts: Option<RequestId>,
+        /// Restores the values that the namespace had at this time, and deletes the keys added since.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>, format = DateTime)]
+        pub restore_to: Option<Timestamp>,
+        /// The content revision that the namespace must have at submission and at publication, as returned by a dry run of
+        /// `restoreTo`. `restoreTo` sets it automatically.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub expected_revision: Option<u64>,
+        /// Reason for the change: at most 2 KiB.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub reason: Option<String>,
+        /// ID of the rejected, withdrawn or superseded request that this one resubmits.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub resubmits: Option<RequestId>,
+        /// Subjects on whose behalf the request is submitted. They cannot approve it.
+        #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+        pub on_behalf_of: BTreeSet<String>,
+    }
 }
 
 impl ChangeSetBody {

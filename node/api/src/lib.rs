@@ -3,6 +3,22 @@
 //! [`routes`] is the route table, from which [`openapi`] generates the API document. [`problem`] defines the error
 //! responses and [`limits`] the limits. Most other modules hold the request and response bodies of one resource. The
 //! `client` feature adds typed clients, and `listen` the listening sockets.
+//!
+//! # Example
+//!
+//! Build a change set that can be undone for an hour. `Client::open_change_set` submits it; the `client` module shows
+//! how to read and watch values.
+//!
+//! ```
+//! use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+//! use confman_api::ids::{ConfigKey, NamespacePath, Period};
+//!
+//! let mut body = ChangeSetBody::new(NamespacePath::parse("/teams/payments")?);
+//! body.changes = Some(vec![KeyChangeBody::put_or_delete(ConfigKey::parse("old-flag")?, None)]);
+//! body.undo_window = Some(Period::parse("1h")?);
+//! assert_eq!(serde_json::to_value(&body)?["changes"][0]["operation"], "Delete");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #![warn(missing_docs)]
 
@@ -39,6 +55,7 @@ pub mod routes;
 pub mod schema;
 pub mod spring;
 pub mod target;
+mod terms;
 pub mod validation;
 mod warning_schema;
 pub mod watch;
@@ -48,8 +65,8 @@ pub mod yaml;
 
 // Re-exported so that the operator and admission canonicalize and sign exactly as the state machine does.
 pub use confman_core::{
-    access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, safeguards, schema_text,
-    stamp, text, value, warning,
+    access, base64_bytes, canonical_json, config_set, digest, ids, login, loosening, namespace, principal, safeguards,
+    schema_text, stamp, text, value, warning,
 };
 // Re-exported so that every binary formats error chains in the same way.
 pub use confman_core::causes;

@@ -20,6 +20,7 @@ use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 use crate::effective_change::EffectiveChangeView;
+use crate::terms::with_terms;
 pub use crate::warning_schema::WarningSchema;
 
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
@@ -27,110 +28,103 @@ pub use confman_core::publish_request::{
     Content, GovernanceChange, KeyChange, Terms, change_set_digest, content_digest, spec_digest,
 };
 
-/// A publish request: a proposed change with its state and history.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct PublishRequestView {
-    /// ID of the request: the UID of its Kubernetes object or, without one, `pr-` and the log index of its submission.
-    #[schema(value_type = String)]
-    pub id: RequestId,
-    /// The request's Kubernetes object; absent if it was submitted over HTTP.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub object: Option<ObjectView>,
-    /// Config namespace of the change.
-    #[schema(value_type = String)]
-    pub namespace: NamespacePath,
-    /// The key to change; absent for a change set and for a governance change.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub key: Option<ConfigKey>,
-    /// The operation: `Put`, `Delete`, `Rollback` or `Govern` (a governance change).
-    #[schema(value_type = String, example = "Put")]
-    pub operation: Operation,
-    /// The proposed value, any JSON; binary as a base64 string. Absent for a deletion and for secrets.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
-    #[schema(value_type = Option<Value>)]
-    pub value: Option<Box<RawValue>>,
-    /// Type of the proposed value.
-    #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub value_type: Option<ValueType>,
-    /// The version that a rollback restores.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to_version: Option<u64>,
-    /// The live version that the requester expected; 0 if the key must not exist.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expected_version: Option<u64>,
-    /// The content revision that the namespace must still have when the request is published. Set for a restore.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expected_revision: Option<u64>,
-    /// The keys of a change set. The request's own `operation` is then the one that all keys share, or else `Put`, and
-    /// its `baseVersion` is 0.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub changes: Vec<KeyChangeView>,
-    /// The governance change, for the operation `Govern`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Object>)]
-    pub governance: Option<GovernanceChange>,
-    /// Digest of the request's content, which reviewers approve.
-    #[schema(value_type = String)]
-    pub digest: Digest,
-    /// The live version that the request is based on; 0 if there was none. For a governance change, the revision of the
-    /// namespace.
-    pub base_version: u64,
-    /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`.
-    #[schema(value_type = String, example = "PendingReview")]
-    pub state: RequestState,
-    /// The principal that submitted the request.
-    #[schema(value_type = String)]
-    pub requested_by: Principal,
-    /// Everyone who contributed to the change. None of them can approve it.
-    #[schema(value_type = Vec<String>)]
-    pub contributors: BTreeSet<Principal>,
-    /// The requester's reason for the change.
-    pub reason: Option<String>,
-    /// Number of approvals that the workflow required at submission.
-    pub required_approvals: u8,
-    /// The principals whose approvals are counted, in order.
-    #[schema(value_type = Vec<String>)]
-    pub approvers: Vec<Principal>,
-    /// The version of the key that the request published.
-    pub published_version: Option<u64>,
-    /// ID of the earlier request that this one resubmits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub resubmits: Option<RequestId>,
-    /// True if the value is a secret and so is not shown.
-    #[serde(default)]
-    pub sensitive: bool,
-    /// How long after publication the requester or any publisher can undo the change without review. Part of the
-    /// digest.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "1h")]
-    pub undo_window: Option<Period>,
-    /// Whether the operator may undo the change if its rollout or watch fails. Part of the digest.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// The earliest time at which the change is published. Part of the digest.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub publish_at: Option<Timestamp>,
-    /// End of the undo window, once the request is published.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub undo_until: Option<Timestamp>,
-    /// Set once the change is undone. `state` stays `Published`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undone: Option<UndoneView>,
-    /// The request's state transitions, oldest first.
-    pub steps: Vec<StepView>,
-    /// Details for reviewers. Present when a single request is read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub review: Option<ReviewView>,
-    /// Likely mistakes, checked against the current values while the request is open: at most 50.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
-    pub warnings: Vec<Warning>,
+with_terms! {
+    view:
+    /// A publish request: a proposed change with its state and history.
+    #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+    #[serde(rename_all = "camelCase")]
+    pub struct PublishRequestView {
+        /// ID of the request: the UID of its Kubernetes object or, without one, `pr-` and the log index of its submission.
+        #[schema(value_type = String)]
+        pub id: RequestId,
+        /// The request's Kubernetes object; absent if it was submitted over HTTP.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub object: Option<ObjectView>,
+        /// Config namespace of the change.
+        #[schema(value_type = String)]
+        pub namespace: NamespacePath,
+        /// The key to change; absent for a change set and for a governance change.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub key: Option<ConfigKey>,
+        /// The operation: `Put`, `Delete`, `Rollback` or `Govern` (a governance change).
+        #[schema(value_type = String, example = "Put")]
+        pub operation: Operation,
+        /// The proposed value, any JSON; binary as a base64 string. Absent for a deletion and for secrets.
+        #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+        #[schema(value_type = Option<Value>)]
+        pub value: Option<Box<RawValue>>,
+        /// Type of the proposed value.
+        #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub value_type: Option<ValueType>,
+        /// The version that a rollback restores.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub to_version: Option<u64>,
+        /// The live version that the requester expected; 0 if the key must not exist.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub expected_version: Option<u64>,
+        /// The content revision that the namespace must still have when the request is published. Set for a restore.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub expected_revision: Option<u64>,
+        /// The keys of a change set. The request's own `operation` is then the one that all keys share, or else `Put`, and
+        /// its `baseVersion` is 0.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub changes: Vec<KeyChangeView>,
+        /// The governance change, for the operation `Govern`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<Object>)]
+        pub governance: Option<GovernanceChange>,
+        /// Digest of the request's content, which reviewers approve.
+        #[schema(value_type = String)]
+        pub digest: Digest,
+        /// The live version that the request is based on; 0 if there was none. For a governance change, the revision of the
+        /// namespace.
+        pub base_version: u64,
+        /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`.
+        #[schema(value_type = String, example = "PendingReview")]
+        pub state: RequestState,
+        /// The principal that submitted the request.
+        #[schema(value_type = String)]
+        pub requested_by: Principal,
+        /// Everyone who contributed to the change. None of them can approve it.
+        #[schema(value_type = Vec<String>)]
+        pub contributors: BTreeSet<Principal>,
+        /// The requester's reason for the change.
+        pub reason: Option<String>,
+        /// Number of approvals that the workflow required at submission.
+        pub required_approvals: u8,
+        /// The principals whose approvals are counted, in order.
+        #[schema(value_type = Vec<String>)]
+        pub approvers: Vec<Principal>,
+        /// The version of the key that the request published.
+        pub published_version: Option<u64>,
+        /// ID of the earlier request that this one resubmits.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub resubmits: Option<RequestId>,
+        /// True if the value is a secret and so is not shown.
+        #[serde(default)]
+        pub sensitive: bool,
+    }
+    after_terms {
+        /// End of the undo window, once the request is published.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>, format = DateTime)]
+        pub undo_until: Option<Timestamp>,
+        /// Set once the change is undone. `state` stays `Published`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub undone: Option<UndoneView>,
+        /// The request's state transitions, oldest first.
+        pub steps: Vec<StepView>,
+        /// Details for reviewers. Present when a single request is read.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub review: Option<ReviewView>,
+        /// Likely mistakes, checked against the current values while the request is open: at most 50.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schema(value_type = Vec<WarningSchema>)]
+        pub warnings: Vec<Warning>,
+    }
 }
 
 /// The undo of a published request.
@@ -386,66 +380,57 @@ pub struct ObjectView {
     pub name: String,
 }
 
-/// Submits a change of one key. A `Put` without a value publishes the key's draft.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[garde(allow_unvalidated)]
-pub struct OpenRequestBody {
-    /// Config namespace of the key.
-    #[schema(value_type = String)]
-    pub namespace: NamespacePath,
-    /// The key to change.
-    #[schema(value_type = String)]
-    pub key: ConfigKey,
-    /// `Put` (default), `Delete` or `Rollback`.
-    #[serde(default = "put")]
-    #[schema(value_type = String, example = "Put")]
-    pub operation: Operation,
-    /// The new value, any JSON; `null` is a value too.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
-    #[schema(value_type = Option<Value>)]
-    pub value: Option<Box<RawValue>>,
-    /// The new value as text.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub text: Option<String>,
-    /// The new value as bytes in standard base64.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub binary: Option<String>,
-    /// The new value as a reference to an external secret, such as `vault://payments/stripe#key`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret_ref: Option<String>,
-    /// Digest of the draft to publish.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub draft: Option<Digest>,
-    /// The version that a `Rollback` restores.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to_version: Option<u64>,
-    /// The live version that the change is based on; 0 if the key must not exist.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expected_version: Option<u64>,
-    /// Reason for the change: at most 2 KiB.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// ID of the rejected, withdrawn or superseded request that this one resubmits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub resubmits: Option<RequestId>,
-    /// Subjects on whose behalf the request is submitted, such as `user:corp/ada`. They cannot approve it.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub on_behalf_of: BTreeSet<String>,
-    /// How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`
-    /// opts out of the namespace's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
-    pub undo_window: Option<Period>,
-    /// Lets the operator undo the change within the undo window if its rollout or watch fails.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub auto_undo: bool,
-    /// Publishes the change at this time, once it is approved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    pub publish_at: Option<Timestamp>,
+with_terms! {
+    body:
+    /// Submits a change of one key. A `Put` without a value publishes the key's draft.
+    #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
+    #[serde(rename_all = "camelCase", deny_unknown_fields)]
+    #[garde(allow_unvalidated)]
+    pub struct OpenRequestBody {
+        /// Config namespace of the key.
+        #[schema(value_type = String)]
+        pub namespace: NamespacePath,
+        /// The key to change.
+        #[schema(value_type = String)]
+        pub key: ConfigKey,
+        /// `Put` (default), `Delete` or `Rollback`.
+        #[serde(default = "put")]
+        #[schema(value_type = String, example = "Put")]
+        pub operation: Operation,
+        /// The new value, any JSON; `null` is a value too.
+        #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+        #[schema(value_type = Option<Value>)]
+        pub value: Option<Box<RawValue>>,
+        /// The new value as text.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub text: Option<String>,
+        /// The new value as bytes in standard base64.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub binary: Option<String>,
+        /// The new value as a reference to an external secret, such as `vault://payments/stripe#key`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub secret_ref: Option<String>,
+        /// Digest of the draft to publish.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub draft: Option<Digest>,
+        /// The version that a `Rollback` restores.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub to_version: Option<u64>,
+        /// The live version that the change is based on; 0 if the key must not exist.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub expected_version: Option<u64>,
+        /// Reason for the change: at most 2 KiB.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub reason: Option<String>,
+        /// ID of the rejected, withdrawn or superseded request that this one resubmits.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub resubmits: Option<RequestId>,
+        /// Subjects on whose behalf the request is submitted, such as `user:corp/ada`. They cannot approve it.
+        #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+        pub on_behalf_of: BTreeSet<String>,
+    }
 }
 
 impl OpenRequestBody {

@@ -1,0 +1,77 @@
+//! Declares a request's terms once for every spec that has them. They stay top-level fields, in manifests and in Rust.
+
+/// The undo and scheduling options of a request, as written in a manifest.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Terms {
+    /// How long after publishing the change can be undone, such as `1h`.
+    pub undo_window: Option<String>,
+    /// Whether a failed rollout or watch undoes the change.
+    pub auto_undo: bool,
+    /// The earliest time to publish, in RFC 3339.
+    pub publish_at: Option<String>,
+}
+
+/// Declares the spec of a `request` or `config_set`, or an `edit`, with a field for each term, and accessors for them
+/// as one [`Terms`]. Fields in `after_terms` are serialized after the terms. Admission writes an edit's terms, so the
+/// schema does not constrain those.
+macro_rules! with_terms {
+    (request: $($item:tt)*) => { with_terms!(@declare request = true, set = false, edit = false; $($item)*); };
+    (config_set: $($item:tt)*) => { with_terms!(@declare request = false, set = true, edit = false; $($item)*); };
+    (edit: $($item:tt)*) => { with_terms!(@declare request = false, set = false, edit = true; $($item)*); };
+    (
+        @declare request = $request:tt, set = $set:tt, edit = $edit:tt;
+        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_terms { $($after:tt)* })?
+    ) => {
+        $(#[$($attribute)*])*
+        pub struct $name {
+            $($before)*
+            #[cfg_attr($request,
+                doc = "How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no",
+                doc = "undo. Default: `workflow.defaultUndoWindow`.")]
+            #[cfg_attr($set,
+                doc = "The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.",
+                doc = "Default: `workflow.defaultUndoWindow`.")]
+            #[cfg_attr($edit, doc = "`spec.undoWindow` at the time of the edit.")]
+            #[cfg_attr(not($edit), schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32)))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub undo_window: Option<String>,
+
+            #[cfg_attr($request,
+                doc = "Undo the change automatically if its rollout or watch fails within the undo window. Default: false.")]
+            #[cfg_attr($set,
+                doc = "Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.",
+                doc = "Default: false.")]
+            #[cfg_attr($edit, doc = "`spec.autoUndo` at the time of the edit.")]
+            #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+            pub auto_undo: bool,
+
+            #[cfg_attr($request,
+                doc = "Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.")]
+            #[cfg_attr($set,
+                doc = "Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore",
+                doc = "it. Default: once approved.")]
+            #[cfg_attr($edit, doc = "`spec.publishAt` at the time of the edit, unless it was already in the past.")]
+            #[cfg_attr(not($edit), schemars(length(max = 64)))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub publish_at: Option<String>,
+            $($($after)*)?
+        }
+
+        impl $name {
+            /// Returns the undo and scheduling options.
+            pub fn terms(&self) -> Terms {
+                let Self { undo_window, auto_undo, publish_at, .. } = self;
+                Terms { undo_window: undo_window.clone(), auto_undo: *auto_undo, publish_at: publish_at.clone() }
+            }
+
+            /// Replaces the undo and scheduling options.
+            #[must_use]
+            pub fn with_terms(self, terms: Terms) -> Self {
+                let Terms { undo_window, auto_undo, publish_at } = terms;
+                Self { undo_window, auto_undo, publish_at, ..self }
+            }
+        }
+    };
+}
+
+pub(crate) use with_terms;

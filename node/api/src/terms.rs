@@ -1,0 +1,58 @@
+//! Declares a request's terms once for every body that has them.
+//!
+//! The terms are top-level members in JSON and public fields in Rust. `#[serde(flatten)]` would lose the fields, and
+//! does not work with `deny_unknown_fields`.
+
+/// Declares a `body` (sent to a node) or a `view` (returned by one) with a field for each term, and accessors for them
+/// as one `Terms`. Fields in `after_terms` are serialized after the terms.
+macro_rules! with_terms {
+    (body: $($item:tt)*) => { with_terms!(@declare is_body = true; $($item)*); };
+    (view: $($item:tt)*) => { with_terms!(@declare is_body = false; $($item)*); };
+    (
+        @declare is_body = $is_body:tt;
+        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_terms { $($after:tt)* })?
+    ) => {
+        $(#[$($attribute)*])*
+        pub struct $name {
+            $($before)*
+            #[cfg_attr($is_body,
+                doc = "How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`",
+                doc = "opts out of the namespace's default.",
+                schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h"))]
+            #[cfg_attr(not($is_body),
+                doc = "How long after publication the requester or any publisher can undo the change without review. Part of the",
+                doc = "digest.",
+                schema(value_type = Option<String>, example = "1h"))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub undo_window: Option<confman_core::ids::Period>,
+
+            #[cfg_attr($is_body, doc = "Lets the operator undo the change within the undo window if its rollout or watch fails.")]
+            #[cfg_attr(not($is_body), doc = "Whether the operator may undo the change if its rollout or watch fails. Part of the digest.")]
+            #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+            pub auto_undo: bool,
+
+            #[cfg_attr($is_body, doc = "Publishes the change at this time, once it is approved.")]
+            #[cfg_attr(not($is_body), doc = "The earliest time at which the change is published. Part of the digest.")]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(value_type = Option<String>, format = DateTime)]
+            pub publish_at: Option<confman_core::ids::Timestamp>,
+            $($($after)*)?
+        }
+
+        impl $name {
+            /// Returns the undo and scheduling options.
+            pub fn terms(&self) -> Terms {
+                Terms { undo_window: self.undo_window, auto_undo: self.auto_undo, publish_at: self.publish_at }
+            }
+
+            /// Replaces the undo and scheduling options.
+            #[must_use]
+            pub fn with_terms(self, terms: Terms) -> Self {
+                let Terms { undo_window, auto_undo, publish_at } = terms;
+                Self { undo_window, auto_undo, publish_at, ..self }
+            }
+        }
+    };
+}
+
+pub(crate) use with_terms;
