@@ -15,12 +15,14 @@ mod changes;
 mod governance;
 mod inheritance;
 mod terms;
+mod undo;
 
 pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
 pub use inheritance::Inheritance;
-pub use terms::{Terms, UndoRecord};
+pub use terms::Terms;
+pub use undo::UndoRecord;
 
 /// The requested changes: the canonical spec of a `PublishRequest` object without `requestedBy`.
 ///

@@ -1,4 +1,4 @@
-//! Detects invisible Unicode characters, which keys must not contain.
+//! Detects invisible Unicode characters, which keys must not contain, and truncates text.
 
 /// The general categories Cf, Zl and Zp, and `Default_Ignorable_Code_Point`, which includes every direction mark:
 /// `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
@@ -11,4 +11,9 @@ pub fn is_invisible(character: char) -> bool {
         | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}'
         | '\u{fff0}'..='\u{fffb}' | '\u{110bd}' | '\u{110cd}' | '\u{13430}'..='\u{1343f}' | '\u{1bca0}'..='\u{1bca3}'
         | '\u{1d173}'..='\u{1d17a}' | '\u{e0000}'..='\u{e0fff}')
+}
+
+/// Truncates `text` to at most `limit` bytes, at a character boundary.
+pub fn truncate(text: &str, limit: usize) -> String {
+    text[..text.floor_char_boundary(limit)].to_owned()
 }

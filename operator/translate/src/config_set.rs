@@ -1,28 +1,23 @@
-//! The rules that turn an edit of a `ConfigSet` into a `PublishRequest`.
+//! Converts a `ConfigSet` for the rules in [`confman_api::config_set`], and their result to a `PublishRequest`.
 //!
-//! `classify_write` decides whether a write is a new edit, which keys it prunes, and who counts as a contributor.
-//! Admission stamps the resulting request, and the operator creates it with `build_request`. The plugin uses the same
-//! rules for `diff -f` and `render`.
+//! Admission stamps the request that `classify_write` returns, and the operator creates it with `build_request`. The
+//! plugin uses the same functions for `diff -f` and `render`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use confman_api::digest::Digest;
-use confman_api::ids::{ConfigKey, Timestamp};
-use confman_api::internal::RequestSpec;
-use confman_api::publish_request::{Terms, spec_digest};
-use confman_api::value::ConfigValue;
-use confman_crds::{
-    ConfigSet, ConfigSetEdit, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT,
+use confman_api::config_set::{
+    self as rules, Edit, EditError, NewSet, Status, StoredEdit, StoredSet, Values, WriteKind,
 };
+use confman_api::digest::Digest;
+use confman_api::ids::Timestamp;
+use confman_api::internal::{RequestSpec, RequestState};
+use confman_api::publish_request::{Terms, spec_digest};
+use confman_crds::{ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT};
 use serde_json::Value;
 
 use super::request::{check_total_size, convert_key_change, request_spec};
-use super::text::truncate;
 use super::{FieldError, all_or_errors, has_large_number, terms};
 pub use crate::compat::config_set::*;
-
-/// Longest part of a request's name taken from the `ConfigSet`, leaving space for the nonce suffix.
-const MAX_PREFIX_CHARS: usize = 200;
 
 /// The effect of creating or updating a `ConfigSet`.
 #[derive(Clone, Debug, PartialEq)]
@@ -73,9 +68,9 @@ pub fn has_null(value: &Value) -> bool {
 }
 
 /// Parses the desired values. The error lists the invalid entries.
-pub fn desired_values(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, ConfigValue>, FieldError> {
+pub fn desired_values(spec: &ConfigSetSpec) -> Result<Values, FieldError> {
     let entries = entries(spec);
-    check_key_count(entries.len())?;
+    rules::check_key_count(entries.len())?;
     let mut seen = BTreeSet::new();
     let changes = all_or_errors(entries.iter().map(|(map, entry)| {
         let field = format!("spec.{map}.{}", entry.key);
@@ -98,192 +93,136 @@ pub fn desired_values(spec: &ConfigSetSpec) -> Result<BTreeMap<ConfigKey, Config
     Ok(values.filter_map(|change| Some((change.key, change.value?))).collect())
 }
 
-fn check_key_count(keys: usize) -> Result<(), FieldError> {
-    let limit = RequestSpec::MAX_KEYS;
-    if keys > limit {
-        let detail = format!("{keys} keys are listed or pruned, the limit is {limit}; split the ConfigSet");
-        return Err(FieldError::new("spec.values", detail));
+impl From<EditError> for FieldError {
+    fn from(error: EditError) -> Self {
+        match error {
+            EditError::PastSchedule(at) => terms::past_schedule_error(at),
+            EditError::TooManyKeys(keys) => {
+                let limit = RequestSpec::MAX_KEYS;
+                let detail = format!("{keys} keys are listed or pruned, the limit is {limit}; split the ConfigSet");
+                Self::new("spec.values", detail)
+            }
+            EditError::TooManyContributors(count) => {
+                let limit = RequestSpec::MAX_ON_BEHALF_OF;
+                let detail = format!(
+                    "{count} other people have unpublished edits here, the limit is {limit}; have the open request approved, or go back to \
+                     the live values first"
+                );
+                Self::new("spec.onBehalfOf", detail)
+            }
+        }
     }
-    Ok(())
 }
 
-/// Returns the keys that `stored` has published and `spec` would prune.
-fn keys_to_prune(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String> {
-    let Some(status) = stored.and_then(|stored| stored.status.as_ref()).filter(|_| spec.prune) else {
-        return Vec::new();
+fn resubmit_annotation(set: &ConfigSet) -> Option<&str> {
+    set.metadata.annotations.as_ref()?.get(RESUBMIT).map(String::as_str)
+}
+
+fn valid_terms(spec: &ConfigSetSpec) -> Option<Terms> {
+    terms::parse(&spec.terms()).ok()
+}
+
+fn status(set: &ConfigSet) -> Status<'_> {
+    // An unknown state counts as closed.
+    let is_closed = |state: &str| {
+        serde_json::from_value(state.into())
+            .ok()
+            .is_none_or(RequestState::is_final)
     };
-    let listed: BTreeSet<String> = entries(spec).into_iter().map(|(_, entry)| entry.key).collect();
-    let published = status.published_keys.iter();
-    published.filter(|key| !listed.contains(*key)).cloned().collect()
+    set.status.as_ref().map_or_else(Status::default, |status| Status {
+        request: status.request.as_deref(),
+        is_request_closed: status.request_state.as_deref().is_some_and(is_closed),
+        published_edit: status.published_edit.as_deref(),
+        published_keys: &status.published_keys,
+        drifted_keys: &status.drifted_keys,
+    })
 }
 
-/// Returns the authors of the unpublished edits of `stored`.
-fn unpublished_authors(stored: &ConfigSet) -> impl Iterator<Item = &String> {
-    let published = stored.status.as_ref().and_then(|status| status.published_edit.as_ref());
-    let edit = stored.spec.edit.iter();
-    let edit = edit.filter(move |edit| Some(&edit.requested_by.nonce) != published);
-    edit.flat_map(|edit| edit.contributors.iter().chain([&edit.requested_by.username]))
+fn stored_set(set: &ConfigSet) -> StoredSet<'_> {
+    StoredSet {
+        name: set.metadata.name.as_deref().unwrap_or_default(),
+        values: desired_values(&set.spec).ok(),
+        terms: valid_terms(&set.spec),
+        prune: set.spec.prune,
+        resubmit: resubmit_annotation(set),
+        last_edit: set.spec.edit.as_ref().map(|edit| StoredEdit {
+            nonce: &edit.requested_by.nonce,
+            author: &edit.requested_by.username,
+            contributors: &edit.contributors,
+            deletes: &edit.deletes,
+            terms: terms::parse(&edit.terms()).ok(),
+        }),
+        status: status(set),
+    }
 }
 
-fn is_resubmitted(stored: &ConfigSet, new: &ConfigSet) -> bool {
-    let annotation = |set: &ConfigSet| set.metadata.annotations.as_ref()?.get(RESUBMIT).cloned();
-    annotation(new).is_some() && annotation(new) != annotation(stored)
-}
-
-/// Returns the last edit if its request can still be published.
-fn open_edit(stored: &ConfigSet) -> Option<&ConfigSetEdit> {
-    let edit = stored.spec.edit.as_ref()?;
-    let Some(status) = &stored.status else {
-        return Some(edit);
-    };
-    let nonce = &edit.requested_by.nonce;
-    // Right after an edit, the status still describes the previous request.
-    let name = request_name(stored.metadata.name.as_deref().unwrap_or_default(), nonce);
-    let is_current = status.request.as_ref().is_none_or(|request| *request == name);
-    let state = status.request_state.as_deref().filter(|_| is_current);
-    let is_open = matches!(state, None | Some("PendingReview" | "Approved"));
-    (is_open && status.published_edit.as_ref() != Some(nonce)).then_some(edit)
-}
-
-/// Returns whether `spec` adds an author to an open request. That request does not yet bar them from approving.
-fn adds_author(stored: &ConfigSet, spec: &ConfigSetSpec) -> bool {
-    let known: Vec<_> = unpublished_authors(stored).collect();
-    open_edit(stored).is_some() && spec.on_behalf_of.iter().any(|name| !known.contains(&name))
-}
-
-/// Returns whether `spec` changes the terms of an open request to `new_terms`.
-fn changes_terms(stored: &ConfigSet, spec: &ConfigSetSpec, new_terms: Terms) -> bool {
-    // Compare the specs too, because `new_terms` changes by itself once `publishAt` passes.
-    terms::from_config_set(&stored.spec) != terms::from_config_set(spec)
-        && open_edit(stored).is_some_and(|edit| terms::from_edit(edit) != Ok(new_terms))
-}
-
-/// Returns `publishAt` if it has passed and is left over from an earlier write. Edits ignore such a time.
+/// Applies [`rules::expired_schedule`]. Invalid terms have no schedule.
 pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
-    let at = terms::from_config_set(spec).ok()?.publish_at.filter(|at| *at <= now)?;
-    (terms::from_config_set(&stored.spec).ok()?.publish_at == Some(at)).then_some(at)
+    rules::expired_schedule(valid_terms(&stored.spec)?, valid_terms(spec)?, now)
 }
 
-/// Returns the terms of a request created from `spec` at `now`.
-fn terms_for_new_request(
-    stored: Option<&ConfigSet>,
-    spec: &ConfigSetSpec,
-    now: Timestamp,
-) -> Result<Terms, FieldError> {
-    let mut new_terms = terms::from_config_set(spec)?;
-    if stored.is_some_and(|stored| expired_schedule(stored, spec, now).is_some()) {
-        new_terms.publish_at = None;
-    }
-    terms::check_schedule(new_terms, now)?;
-    Ok(new_terms)
-}
-
-/// Returns the drifted keys that `spec` would reset although this edit does not touch their values.
+/// Applies [`rules::overwritten_keys`], parsing the values only if a key has drifted.
 pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
-    let drifted = stored.status.as_ref().map(|status| &status.drifted_keys);
-    let Some(drifted) = drifted.filter(|keys| !keys.is_empty()) else {
-        return Vec::new();
-    };
-    let (before, after) = (
-        desired_values(&stored.spec).unwrap_or_default(),
-        desired_values(spec).unwrap_or_default(),
-    );
-    let is_unedited = |key: &&str| {
-        ConfigKey::parse(key).is_ok_and(|key| after.contains_key(&key) && after.get(&key) == before.get(&key))
-    };
-    drifted.iter().map(String::as_str).filter(is_unedited).collect()
-}
-
-/// Builds the reason shown to reviewers. Overwritten keys come first, since the editor may not have intended that.
-fn request_reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<String> {
-    let keys = stored.map(|stored| overwritten_keys(stored, spec)).unwrap_or_default();
-    if keys.is_empty() {
-        return spec.reason.clone();
+    let values = |spec: &ConfigSetSpec| desired_values(spec).unwrap_or_default();
+    match status(stored).drifted_keys {
+        [] => Vec::new(),
+        drifted => rules::overwritten_keys(drifted, &values(&stored.spec), &values(spec)),
     }
-    let given = spec.reason.as_deref().unwrap_or_default();
-    let text = format!(
-        "[overwrites changes from elsewhere: {}] {given}",
-        truncate(&keys.join(", "), 512)
-    );
-    Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }
 
-/// Decides what it means that `username` writes `new` over `stored`: no change, nothing to publish, or a new edit.
+/// Validates `new` and applies [`rules::classify_write`].
 pub fn classify_write(
     stored: Option<&ConfigSet>,
     new: &ConfigSet,
     username: &str,
     now: Timestamp,
 ) -> Result<WriteEffect, FieldError> {
-    let (spec, values) = (&new.spec, desired_values(&new.spec)?);
-    let terms = terms_for_new_request(stored, spec, now)?;
-    let deletes = keys_to_prune(stored, spec);
-    let is_unchanged = |stored: &ConfigSet| {
-        let before = stored.spec.edit.iter().flat_map(|edit| &edit.deletes);
-        desired_values(&stored.spec).is_ok_and(|old| old == values)
-            && (stored.spec.prune == spec.prune || before.eq(&deletes))
-            && !is_resubmitted(stored, new)
-            && !adds_author(stored, spec)
-            && !changes_terms(stored, spec, terms)
+    let spec = &new.spec;
+    let new = NewSet {
+        values: desired_values(spec)?,
+        terms: terms::parse(&spec.terms())?,
+        prune: spec.prune,
+        reason: spec.reason.as_deref(),
+        on_behalf_of: &spec.on_behalf_of,
+        resubmit: resubmit_annotation(new),
     };
-    if stored.is_some_and(is_unchanged) {
-        return Ok(WriteEffect::Unchanged);
-    }
-    if values.is_empty() && deletes.is_empty() {
-        return Ok(WriteEffect::Empty);
-    }
-    check_key_count(values.len() + deletes.len())?;
-    let authors = stored.into_iter().flat_map(unpublished_authors);
-    let others = authors.chain(&spec.on_behalf_of).filter(|name| *name != username);
-    let contributors: Vec<String> = others.cloned().collect::<BTreeSet<_>>().into_iter().collect();
-    let (count, limit) = (contributors.len(), RequestSpec::MAX_ON_BEHALF_OF);
-    if count > limit {
-        let detail = format!(
-            "{count} other people have unpublished edits here, the limit is {limit}; have the open request approved, or go back to \
-             the live values first"
-        );
-        return Err(FieldError::new("spec.onBehalfOf", detail));
-    }
-    let request = build_request_spec(spec, &deletes, request_reason(stored, spec), contributors, terms);
-    Ok(WriteEffect::Edit(Box::new(request)))
+    let stored = stored.map(stored_set);
+    Ok(match rules::classify_write(stored.as_ref(), &new, username, now)? {
+        WriteKind::Unchanged => WriteEffect::Unchanged,
+        WriteKind::Empty => WriteEffect::Empty,
+        WriteKind::Edit(edit) => WriteEffect::Edit(Box::new(build_request_spec(spec, edit))),
+    })
 }
 
 /// Returns the request that `spec` implies over `stored`, whether or not it is a new edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
-    let terms = terms_for_new_request(stored, spec, now).unwrap_or_default();
-    build_request_spec(spec, &keys_to_prune(stored, spec), None, Vec::new(), terms)
+    let stored_terms = stored.and_then(|stored| valid_terms(&stored.spec));
+    let terms = valid_terms(spec).and_then(|terms| rules::request_terms(stored_terms, terms, now).ok());
+    let (entries, published) = (entries(spec), stored.map(status).unwrap_or_default().published_keys);
+    let listed = entries.iter().map(|(_, entry)| entry.key.as_str());
+    let edit = Edit {
+        deletes: rules::keys_to_prune(spec.prune, published, listed),
+        terms: terms.unwrap_or_default(),
+        ..Edit::default()
+    };
+    build_request_spec(spec, edit)
 }
 
 /// Builds a request spec that lists every key, changed or not. The node computes the difference, so nobody else can
 /// select a subset.
-fn build_request_spec(
-    spec: &ConfigSetSpec,
-    deletes: &[String],
-    reason: Option<String>,
-    on_behalf_of: Vec<String>,
-    terms: Terms,
-) -> PublishRequestSpec {
+fn build_request_spec(spec: &ConfigSetSpec, edit: Edit) -> PublishRequestSpec {
     let puts = entries(spec).into_iter().map(|(_, entry)| entry);
-    let deletes = deletes.iter().map(|key| KeyChange {
-        key: key.clone(),
+    let deletes = edit.deletes.into_iter().map(|key| KeyChange {
+        key,
         operation: "Delete".to_owned(),
         ..KeyChange::default()
     });
+    let request = PublishRequestSpec::from_changes(spec.namespace_ref.clone(), puts.chain(deletes).collect());
     PublishRequestSpec {
-        reason,
-        on_behalf_of,
-        undo_window: terms.undo_window.map(|window| window.to_string()),
-        auto_undo: terms.auto_undo,
-        publish_at: terms.publish_at.map(|at| at.to_string()),
-        ..PublishRequestSpec::from_changes(spec.namespace_ref.clone(), puts.chain(deletes).collect())
+        reason: edit.reason,
+        on_behalf_of: edit.contributors,
+        ..request.with_terms(terms::to_crd(edit.terms))
     }
-}
-
-/// Returns the name of the request for the edit with this nonce.
-pub fn request_name(set: &str, nonce: &str) -> String {
-    let prefix: String = set.chars().take(MAX_PREFIX_CHARS).collect();
-    let suffix: String = nonce.chars().take(8).collect();
-    format!("{}-{suffix}", prefix.trim_end_matches(['.', '-']))
 }
 
 /// Returns the digest that the stamp of a request with this spec binds.
@@ -294,18 +233,17 @@ pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
 /// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
 pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
-    let terms = terms::from_edit(edit).ok()?;
-    let spec = build_request_spec(
-        &set.spec,
-        &edit.deletes,
-        edit.reason.clone(),
-        edit.contributors.clone(),
-        terms,
-    );
+    let requested = Edit {
+        deletes: edit.deletes.clone(),
+        reason: edit.reason.clone(),
+        contributors: edit.contributors.clone(),
+        terms: terms::parse(&edit.terms()).ok()?,
+    };
+    let spec = build_request_spec(&set.spec, requested);
     if request_digest(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
         return None;
     }
-    let request_name = request_name(&name, &edit.requested_by.nonce);
+    let request_name = rules::request_name(&name, &edit.requested_by.nonce);
     let spec = PublishRequestSpec {
         requested_by: Some(edit.requested_by.clone()),
         config_set_ref: Some(ConfigSetRef { name }),

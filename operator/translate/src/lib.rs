@@ -1,8 +1,7 @@
 //! Converts between Kubernetes objects (`confman-crds`) and the state machine's types, validating fields on the way.
 //!
 //! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
-//! verifies. It also holds the rules for `ConfigSet` edits (`config_set`) and the text that reviewers read (`changes`,
-//! `inheritance`). It does no I/O.
+//! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). It does no I/O.
 
 #[doc(hidden)]
 #[rustfmt::skip]

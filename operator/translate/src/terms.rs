@@ -5,11 +5,8 @@ use std::fmt::Display;
 
 use confman_api::ids::{Period, Timestamp};
 use confman_api::namespace::Workflow;
-use confman_api::publish_request::{PublishRequestView, Terms};
-use confman_crds::{
-    ConfigNamespace, ConfigSetEdit, ConfigSetSpec, PublishMode, PublishRequest, PublishRequestSpec,
-    PublishRequestStatus,
-};
+use confman_api::publish_request::Terms;
+use confman_crds::{ConfigNamespace, PublishMode, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 
 use super::{FieldError, in_field};
 pub use crate::compat::terms::*;
@@ -24,7 +21,7 @@ const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 
 /// Parses the terms in a request's spec.
 pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
-    parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
+    parse(&spec.terms())
 }
 
 /// Returns the terms that reviewers approve: those in the spec, with the undo window from the status if the spec has
@@ -39,37 +36,29 @@ pub fn effective(request: &PublishRequest) -> Result<Terms, FieldError> {
     })
 }
 
-pub(crate) fn from_config_set(spec: &ConfigSetSpec) -> Result<Terms, FieldError> {
-    parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
-}
-
-pub(crate) fn from_edit(edit: &ConfigSetEdit) -> Result<Terms, FieldError> {
-    parse(edit.undo_window.as_deref(), edit.auto_undo, edit.publish_at.as_deref())
-}
-
-/// Returns the terms of a request as the nodes report them.
-pub fn from_view(view: &PublishRequestView) -> Terms {
-    Terms {
-        undo_window: view.undo_window,
-        auto_undo: view.auto_undo,
-        publish_at: view.publish_at,
-    }
-}
-
-fn parse(undo_window: Option<&str>, auto_undo: bool, publish_at: Option<&str>) -> Result<Terms, FieldError> {
-    let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, undo_window)?;
-    if auto_undo && undo_window == Some(Period::ZERO) {
+pub(crate) fn parse(terms: &confman_crds::Terms) -> Result<Terms, FieldError> {
+    let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, terms.undo_window.as_deref())?;
+    if terms.auto_undo && undo_window == Some(Period::ZERO) {
         let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
         return Err(FieldError::new("spec.autoUndo", detail));
     }
     Ok(Terms {
         undo_window,
-        auto_undo,
-        publish_at: parse_time(PUBLISH_AT_FIELD, publish_at)?,
+        auto_undo: terms.auto_undo,
+        publish_at: parse_time(PUBLISH_AT_FIELD, terms.publish_at.as_deref())?,
     })
 }
 
-fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+/// The inverse of [`parse`].
+pub(crate) fn to_crd(terms: Terms) -> confman_crds::Terms {
+    confman_crds::Terms {
+        undo_window: terms.undo_window.map(|window| window.to_string()),
+        auto_undo: terms.auto_undo,
+        publish_at: terms.publish_at.map(|at| at.to_string()),
+    }
+}
+
+pub(crate) fn parse_period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
     in_field(field, text.map(Period::parse).transpose())
 }
 
@@ -88,13 +77,14 @@ pub(crate) fn parse_time(field: &str, text: Option<&str>) -> Result<Option<Times
 
 /// Rejects a `publishAt` that has passed.
 pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
-    match terms.publish_at {
-        Some(field_path) if field_path <= now => Err(FieldError::new(
-            PUBLISH_AT_FIELD,
-            format!("{field_path} is in the past; give a later time, or remove it to publish on approval"),
-        )),
-        Some(_) | None => Ok(()),
-    }
+    terms
+        .past_schedule(now)
+        .map_or(Ok(()), |at| Err(past_schedule_error(at)))
+}
+
+pub(crate) fn past_schedule_error(at: Timestamp) -> FieldError {
+    let detail = format!("{at} is in the past; give a later time, or remove it to publish on approval");
+    FieldError::new(PUBLISH_AT_FIELD, detail)
 }
 
 /// Rejects terms that `namespace` itself forbids. Only the nodes know the rules of its ancestors.
@@ -135,16 +125,16 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
 }
 
 /// Describes who undid a request, when and why.
-pub fn describe_undo(by: &impl Display, field_path: &impl Display, comment: Option<&str>) -> String {
+pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>) -> String {
     let why = comment.map(|comment| format!(": {comment}"));
-    format!("undone by {by} at {field_path}{}", why.unwrap_or_default())
+    format!("undone by {by} at {at}{}", why.unwrap_or_default())
 }
 
 /// Describes the terms, such as `undo window 1h`; `None` if none is set.
 pub fn describe(terms: Terms) -> Option<String> {
     let window = terms.undo_window.filter(|window| *window != Period::ZERO);
     let parts = [
-        terms.publish_at.map(|field_path| format!("scheduled for {field_path}")),
+        terms.publish_at.map(|at| format!("scheduled for {at}")),
         window.map(|window| format!("undo window {window}")),
         terms
             .auto_undo

@@ -2,6 +2,7 @@
 
 pub use crate::compat::text::*;
 use confman_api::text::is_invisible;
+pub use confman_api::text::truncate;
 
 /// Escapes control and invisible characters, except tabs, so that nothing can hide or reorder part of what a reviewer
 /// approves (<https://trojansource.codes>).
@@ -15,11 +16,6 @@ pub fn escape_unprintable(line: &str) -> String {
         }
     }
     escaped
-}
-
-/// Truncates `text` to at most `limit` bytes, at a character boundary.
-pub fn truncate(text: &str, limit: usize) -> String {
-    text[..text.floor_char_boundary(limit)].to_owned()
 }
 
 #[cfg(test)]

@@ -2,11 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{PublishRequest, RequestState, StepKind};
 use crate::digest::Digest;
-use crate::ids::{LogPosition, Period, Timestamp};
-use crate::namespace::ConfigNamespace;
-use crate::principal::Principal;
+use crate::ids::{Period, Timestamp};
 
 /// A request's undo and scheduling options. They are part of its digest, so reviewers approve them with the values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +27,11 @@ impl Terms {
         *self == Self::default()
     }
 
+    /// Returns `publish_at` if it is not after `now`.
+    pub fn past_schedule(self, now: Timestamp) -> Option<Timestamp> {
+        self.publish_at.filter(|at| *at <= now)
+    }
+
     /// Combines the `content` digest with these terms. Empty terms leave it unchanged.
     pub fn bind(self, content: Digest) -> Digest {
         #[derive(Serialize)]
@@ -41,37 +43,5 @@ impl Terms {
             return content;
         }
         Digest::of_canonical(&TermsDigestInput { content, terms: self })
-    }
-}
-
-/// Who undid a published request, and when.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct UndoRecord {
-    /// The requester, a publisher or the operator.
-    pub by: Principal,
-    /// Proposal time.
-    pub at: Timestamp,
-    pub position: LogPosition,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub comment: Option<String>,
-}
-
-impl PublishRequest {
-    /// When the request was published, or `None` if it has created no version.
-    pub fn published_at(&self) -> Option<Timestamp> {
-        let has_published = self.state == RequestState::Published && self.inverse().next().is_some();
-        let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
-        step.filter(|_| has_published).map(|step| step.at)
-    }
-
-    /// Returns whether the request was published in an earlier, since deleted namespace at the same path.
-    pub fn predates(&self, namespace: &ConfigNamespace) -> bool {
-        self.published_at().is_some_and(|time| time < namespace.created_at)
-    }
-
-    /// When the undo window expires, if capped at `longest`. `None` without a window or before publication.
-    pub fn undo_until(&self, longest: Period) -> Option<Timestamp> {
-        Some(self.terms.undo_window?.min(longest).after(self.published_at()?))
     }
 }

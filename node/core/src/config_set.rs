@@ -1,0 +1,221 @@
+//! The rules that turn a write of a `ConfigSet` into a publish request.
+//!
+//! [`classify_write`] decides whether a write is a new edit, which keys it prunes, and who counts as a contributor.
+//! Nodes never run these rules: admission applies them and stamps the result, and the plugin previews it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::ids::{ConfigKey, Timestamp};
+use crate::publish_request::{RequestSpec, Terms};
+use crate::text::truncate;
+use crate::value::ConfigValue;
+
+/// Longest part of a request's name taken from the `ConfigSet`, leaving space for the nonce suffix.
+const MAX_PREFIX_CHARS: usize = 200;
+
+pub type Values = BTreeMap<ConfigKey, ConfigValue>;
+
+/// A `ConfigSet` that is being written.
+pub struct NewSet<'a> {
+    pub values: Values,
+    pub terms: Terms,
+    pub prune: bool,
+    pub reason: Option<&'a str>,
+    pub on_behalf_of: &'a [String],
+    /// The resubmit annotation. A new value makes the write an edit.
+    pub resubmit: Option<&'a str>,
+}
+
+/// The `ConfigSet` that a write replaces. Its values and terms are `None` if they are invalid.
+pub struct StoredSet<'a> {
+    pub name: &'a str,
+    pub values: Option<Values>,
+    pub terms: Option<Terms>,
+    pub prune: bool,
+    pub resubmit: Option<&'a str>,
+    pub last_edit: Option<StoredEdit<'a>>,
+    pub status: Status<'a>,
+}
+
+pub struct StoredEdit<'a> {
+    pub nonce: &'a str,
+    pub author: &'a String,
+    pub contributors: &'a [String],
+    pub deletes: &'a [String],
+    /// `None` if they are invalid.
+    pub terms: Option<Terms>,
+}
+
+/// What the operator last reported about a `ConfigSet`.
+#[derive(Default)]
+pub struct Status<'a> {
+    /// Name of the request that `is_request_closed` describes.
+    pub request: Option<&'a str>,
+    pub is_request_closed: bool,
+    /// Nonce of the last published edit.
+    pub published_edit: Option<&'a str>,
+    pub published_keys: &'a [String],
+    pub drifted_keys: &'a [String],
+}
+
+pub enum WriteKind {
+    /// Nothing relevant changed, so the last edit stays current.
+    Unchanged,
+    /// There is nothing to publish or delete.
+    Empty,
+    Edit(Edit),
+}
+
+/// What an edit's request has besides the set's values.
+#[derive(Default)]
+pub struct Edit {
+    pub deletes: Vec<String>,
+    pub reason: Option<String>,
+    /// The other authors, who cannot approve either.
+    pub contributors: Vec<String>,
+    pub terms: Terms,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum EditError {
+    PastSchedule(Timestamp),
+    TooManyKeys(usize),
+    TooManyContributors(usize),
+}
+
+impl StoredSet<'_> {
+    fn unpublished_edit(&self) -> Option<&StoredEdit<'_>> {
+        let edit = self.last_edit.as_ref();
+        edit.filter(|edit| Some(edit.nonce) != self.status.published_edit)
+    }
+
+    fn unpublished_authors(&self) -> impl Iterator<Item = &String> {
+        let edit = self.unpublished_edit().into_iter();
+        edit.flat_map(|edit| edit.contributors.iter().chain([edit.author]))
+    }
+
+    /// Returns the last edit if its request can still be published.
+    fn open_edit(&self) -> Option<&StoredEdit<'_>> {
+        let edit = self.unpublished_edit()?;
+        // Right after an edit, the status still describes the previous request.
+        let name = request_name(self.name, edit.nonce);
+        let is_current = self.status.request.is_none_or(|request| request == name);
+        (!(is_current && self.status.is_request_closed)).then_some(edit)
+    }
+
+    /// Returns whether `new` requests nothing that this set has not requested. `edit` is what `new` would request.
+    fn is_unchanged_by(&self, new: &NewSet<'_>, edit: &Edit) -> bool {
+        let deleted = self.last_edit.iter().flat_map(|last| last.deletes);
+        let is_resubmitted = new.resubmit.is_some() && new.resubmit != self.resubmit;
+        let replaces_open_request = self.open_edit().is_some_and(|open| {
+            // The open request does not yet bar an added author from approving.
+            let is_known = |name| self.unpublished_authors().any(|author| author == name);
+            // Compare the specs too, because an edit's terms change by themselves once `publishAt` passes.
+            let changes_terms = self.terms != Some(new.terms) && open.terms != Some(edit.terms);
+            changes_terms || !new.on_behalf_of.iter().all(is_known)
+        });
+        self.values.as_ref() == Some(&new.values)
+            && (self.prune == new.prune || deleted.eq(&edit.deletes))
+            && !is_resubmitted
+            && !replaces_open_request
+    }
+}
+
+/// Decides what it means that `username` writes `new` over `stored`.
+pub fn classify_write(
+    stored: Option<&StoredSet<'_>>,
+    new: &NewSet<'_>,
+    username: &str,
+    now: Timestamp,
+) -> Result<WriteKind, EditError> {
+    let published = stored.map(|stored| stored.status.published_keys).unwrap_or_default();
+    let authors = stored.into_iter().flat_map(StoredSet::unpublished_authors);
+    let others: BTreeSet<_> = authors
+        .chain(new.on_behalf_of)
+        .filter(|name| *name != username)
+        .collect();
+    let edit = Edit {
+        terms: request_terms(stored.and_then(|stored| stored.terms), new.terms, now)?,
+        deletes: keys_to_prune(new.prune, published, new.values.keys().map(ConfigKey::as_str)),
+        reason: request_reason(stored, new),
+        contributors: others.into_iter().cloned().collect(),
+    };
+    if stored.is_some_and(|stored| stored.is_unchanged_by(new, &edit)) {
+        return Ok(WriteKind::Unchanged);
+    }
+    if new.values.is_empty() && edit.deletes.is_empty() {
+        return Ok(WriteKind::Empty);
+    }
+    check_key_count(new.values.len() + edit.deletes.len())?;
+    if edit.contributors.len() > RequestSpec::MAX_ON_BEHALF_OF {
+        return Err(EditError::TooManyContributors(edit.contributors.len()));
+    }
+    Ok(WriteKind::Edit(edit))
+}
+
+/// Rejects more listed and pruned keys than one request can have.
+pub fn check_key_count(keys: usize) -> Result<(), EditError> {
+    if keys > RequestSpec::MAX_KEYS {
+        return Err(EditError::TooManyKeys(keys));
+    }
+    Ok(())
+}
+
+/// With `prune`, returns the keys that the set has published and no longer lists.
+pub fn keys_to_prune<'a>(prune: bool, published: &[String], listed: impl Iterator<Item = &'a str>) -> Vec<String> {
+    if !prune {
+        return Vec::new();
+    }
+    let listed: BTreeSet<_> = listed.collect();
+    published
+        .iter()
+        .filter(|key| !listed.contains(key.as_str()))
+        .cloned()
+        .collect()
+}
+
+/// Returns `publishAt` if it has passed and is left over from an earlier write. Edits ignore such a time.
+pub fn expired_schedule(stored: Terms, new: Terms, now: Timestamp) -> Option<Timestamp> {
+    new.past_schedule(now).filter(|at| stored.publish_at == Some(*at))
+}
+
+/// Returns the terms of a request created at `now`.
+pub fn request_terms(stored: Option<Terms>, mut new: Terms, now: Timestamp) -> Result<Terms, EditError> {
+    if stored.is_some_and(|stored| expired_schedule(stored, new, now).is_some()) {
+        new.publish_at = None;
+    }
+    new.past_schedule(now)
+        .map_or(Ok(new), |at| Err(EditError::PastSchedule(at)))
+}
+
+/// Returns the drifted keys that an edit would reset although it does not touch their values.
+pub fn overwritten_keys<'a>(drifted: &'a [String], before: &Values, after: &Values) -> Vec<&'a str> {
+    let is_unedited = |key: &&str| {
+        ConfigKey::parse(key).is_ok_and(|key| after.contains_key(&key) && after.get(&key) == before.get(&key))
+    };
+    drifted.iter().map(String::as_str).filter(is_unedited).collect()
+}
+
+/// Builds the reason shown to reviewers. Overwritten keys come first, since the editor may not have intended that.
+fn request_reason(stored: Option<&StoredSet<'_>>, new: &NewSet<'_>) -> Option<String> {
+    let keys = stored.and_then(|set| {
+        Some(overwritten_keys(
+            set.status.drifted_keys,
+            set.values.as_ref()?,
+            &new.values,
+        ))
+    });
+    let Some(keys) = keys.filter(|keys| !keys.is_empty()) else {
+        return new.reason.map(str::to_owned);
+    };
+    let (keys, reason) = (truncate(&keys.join(", "), 512), new.reason.unwrap_or_default());
+    let text = format!("[overwrites changes from elsewhere: {keys}] {reason}");
+    Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
+}
+
+/// Returns the name of the request for the edit with this nonce.
+pub fn request_name(set: &str, nonce: &str) -> String {
+    let prefix: String = set.chars().take(MAX_PREFIX_CHARS).collect();
+    let suffix: String = nonce.chars().take(8).collect();
+    format!("{}-{suffix}", prefix.trim_end_matches(['.', '-']))
+}

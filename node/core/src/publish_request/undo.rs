@@ -1,0 +1,40 @@
+//! The undo window of a published request, and the record of its undo.
+
+use serde::{Deserialize, Serialize};
+
+use super::{PublishRequest, RequestState, StepKind};
+use crate::ids::{LogPosition, Period, Timestamp};
+use crate::namespace::ConfigNamespace;
+use crate::principal::Principal;
+
+/// Who undid a published request, and when.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct UndoRecord {
+    /// The requester, a publisher or the operator.
+    pub by: Principal,
+    /// Proposal time.
+    pub at: Timestamp,
+    pub position: LogPosition,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+}
+
+impl PublishRequest {
+    /// When the request was published, or `None` if it has created no version.
+    pub fn published_at(&self) -> Option<Timestamp> {
+        let has_published = self.state == RequestState::Published && self.inverse().next().is_some();
+        let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
+        step.filter(|_| has_published).map(|step| step.at)
+    }
+
+    /// Returns whether the request was published in an earlier, since deleted namespace at the same path.
+    pub fn predates(&self, namespace: &ConfigNamespace) -> bool {
+        self.published_at().is_some_and(|time| time < namespace.created_at)
+    }
+
+    /// When the undo window expires, if capped at `longest`. `None` without a window or before publication.
+    pub fn undo_until(&self, longest: Period) -> Option<Timestamp> {
+        Some(self.terms.undo_window?.min(longest).after(self.published_at()?))
+    }
+}
