@@ -4,12 +4,30 @@
 
 pub(crate) mod api_key { pub use crate::api_key::InactiveKeyError as KeyState; }
 pub(crate) mod apply { pub use crate::apply::Transition as Applied; }
+pub(crate) mod digest { pub use crate::{canonical_json::canonical_json, namespace::{governance_digest, governance_digest_with}, publish_request::{Content, GovernanceContent, content_digest, spec_digest}, value::{canonical_json_text, value_digest}}; }
 pub(crate) mod effective { pub use crate::effective::resolve_key as seen; }
 pub(crate) mod namespace { pub use crate::namespace::{inheritance_chain as inherited, is_authorized as may, iter_lineage as each}; }
-pub(crate) mod outcome { pub use crate::outcome::Transition as Applied; }
+pub(crate) mod outcome { pub use crate::apply::Transition as Applied; }
 pub(crate) mod publish_request { pub use crate::publish_request::UndoRecord as Undone; }
 pub(crate) mod schema_text { pub use crate::schema_text::load_referenced as referenced; }
+pub(crate) mod stamp { pub use crate::base64_bytes; }
 pub(crate) mod webhook { pub use crate::webhook::AddressClass as Reach; }
+pub(crate) mod reviewers {
+    use crate::{identity::Identity, namespace::ConfigNamespace, principal::Principal};
+    pub fn required_approvals(lineage: &[std::sync::Arc<ConfigNamespace>], identity: &Identity, requested_by: &Principal) -> u8 { crate::reviewers::required_approval_count(lineage, identity.is_human(requested_by)) }
+}
+pub(crate) mod root {
+    pub mod planted {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::VariantNames, strum::VariantArray)]
+        #[strum(serialize_all = "kebab-case")]
+        pub enum Mistake { ApproveTwiceCountsTwice, DigestUnchecked, ContributorMayApprove, BaseVersionUnchecked, ChildLoosensParent, ServiceAccountCounts, RejectedRequestApprovedLater, RollbackSkipsApproval, AliasIgnored, LoginForgotten, VerdictIgnored, BaseComesBack, LooseningUnnoticed, AliasByOneAdmin, DeletionUnreviewed, DeletionByOne, ManualIgnored, ManualForgotten, AnyonePublishes, PublisherCountsNothing, HandsGoneWithDraft, FinalIgnored, LoosenedByDescription, OldStampCounts, WritersForgotten }
+        impl Mistake {
+            pub const ALL: [Self; 25] = *<Self as strum::VariantArray>::VARIANTS.as_array().expect("one per variant");
+            pub const fn name(self) -> &'static str { <Self as strum::VariantNames>::VARIANTS[self as usize] }
+            pub fn named(name: &str) -> Option<Self> { Self::ALL.into_iter().find(|mistake| mistake.name() == name) }
+        }
+    }
+}
 
 mod methods {
     use crate::cluster::StampKey;
@@ -19,13 +37,14 @@ mod methods {
     use crate::identity::Identity;
     use crate::ids::{ConfigKey, Timestamp};
     use crate::login::LoginToken;
+    use crate::memory::MemoryState;
     use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, Workflow};
     use crate::principal::Principal;
     use crate::publish_request::{KeyChange, PublishRequest, RequestSpec};
     use crate::schema::KeyRules;
     use crate::value::{ConfigValue, ValueError};
     use crate::verdict::Verdict;
-    use crate::webhook::{Delivery, DeliveryResult, TargetHealth};
+    use crate::webhook::{Delivery, DeliveryResult, TargetHealth, WebhookEvent};
     use std::sync::Arc;
 
     impl ConfigValue {
@@ -33,6 +52,7 @@ mod methods {
         pub fn sealed(self, envelope: Vec<u8>, key_id: &str, digest: Digest) -> Result<Self, ValueError> { self.with_envelope(envelope, key_id, digest) }
     }
     impl Delivery {
+        pub const MAX_ID_BYTES: usize = 160;
         pub const PAUSES_S: [u32; 9] = Self::RETRY_DELAYS_S;
         #[must_use] pub fn after(self, result: DeliveryResult, at: Timestamp, jitter_permille: u16) -> Self { self.after_attempt(result, at, jitter_permille) }
     }
@@ -79,5 +99,11 @@ mod methods {
     }
     impl<'a> Hold<'a> {
         pub fn of(publish_at: Option<Timestamp>, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Self> { Self::find(publish_at, lineage, now) }
+    }
+    impl MemoryState {
+        pub fn namespaces(&self) -> impl Iterator<Item = &ConfigNamespace> { self.namespaces.values().map(Arc::as_ref) }
+    }
+    impl WebhookEvent {
+        pub const ALL: [Self; 6] = *<Self as strum::VariantArray>::VARIANTS.as_array().expect("one per variant");
     }
 }

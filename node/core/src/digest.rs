@@ -5,14 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
-// Re-exports that keep the paths of release 0.1 working.
-#[doc(hidden)]
-pub use crate::{
-    canonical_json::canonical_json,
-    namespace::{governance_digest, governance_digest_with},
-    publish_request::{Content, GovernanceContent, content_digest, spec_digest},
-    value::{canonical_json_text, value_digest},
-};
+pub use crate::compat::digest::*;
 
 /// A SHA-256 digest; `sha256:` and 64 lower-case hex digits as text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]

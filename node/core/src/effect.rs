@@ -244,7 +244,7 @@ impl Effect {
     }
 
     /// The descendants with a value of their own that a final key starts to override.
-    pub const fn overridden(&self) -> &BTreeSet<NamespacePath> {
+    pub(crate) const fn overridden(&self) -> &BTreeSet<NamespacePath> {
         &self.reach.overridden
     }
 

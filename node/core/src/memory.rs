@@ -23,7 +23,7 @@ pub struct MemoryState {
     stamp_keys: BTreeMap<String, StampKey>,
     nonces: BTreeMap<String, RequestId>,
     applied_specs: BTreeMap<(String, String, Digest), RequestId>,
-    namespaces: BTreeMap<NamespacePath, Arc<ConfigNamespace>>,
+    pub(crate) namespaces: BTreeMap<NamespacePath, Arc<ConfigNamespace>>,
     claims: BTreeMap<(String, String), NamespacePath>,
     entries: BTreeMap<(NamespacePath, ConfigKey), ConfigEntry>,
     versions: BTreeMap<(NamespacePath, ConfigKey, u64), Version>,
@@ -159,11 +159,6 @@ impl MemoryState {
     /// Every version of every key, in order of namespace, key and number.
     pub fn versions(&self) -> impl Iterator<Item = &Version> {
         self.versions.values()
-    }
-
-    /// Every config namespace, in order of path.
-    pub fn namespaces(&self) -> impl Iterator<Item = &ConfigNamespace> {
-        self.namespaces.values().map(Arc::as_ref)
     }
 }
 

@@ -10,9 +10,6 @@ mod rejection;
 
 pub use rejection::Rejection;
 
-// Keeps the path of release 0.1 working.
-#[doc(hidden)]
-pub use crate::apply::Transition;
 pub use crate::compat::outcome::*;
 
 /// The result of an accepted command.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::Action;
+pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
@@ -42,10 +43,6 @@ pub fn review_action(request: &PublishRequest) -> Action {
 }
 
 /// The approvals that the current policy requires, plus one if a machine submitted, so that it never replaces a person.
-pub fn required_approvals(lineage: &[Arc<ConfigNamespace>], identity: &Identity, requested_by: &Principal) -> u8 {
-    required_approval_count(lineage, identity.is_human(requested_by))
-}
-
 pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human: bool) -> u8 {
     effective_workflow(iter_lineage(lineage)).min_approvers + u8::from(!is_human)
 }

@@ -14,9 +14,7 @@ use crate::ids::{ClusterId, NamespacePath, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::Decision;
 
-// Keeps the path of release 0.1 working.
-#[doc(hidden)]
-pub use crate::base64_bytes;
+pub use crate::compat::stamp::*;
 
 /// A user as the Kubernetes API server authenticated it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -143,8 +143,6 @@ pub enum WebhookEvent {
 }
 
 impl WebhookEvent {
-    pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
-
     /// The `type` of a generic payload; stable.
     pub const fn payload_type(self) -> &'static str {
         match self {

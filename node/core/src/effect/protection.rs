@@ -16,12 +16,12 @@ pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -
 
 impl ViewEffect {
     /// The workflow that applies in the namespace.
-    pub fn workflow(&self) -> Workflow {
+    pub(crate) fn workflow(&self) -> Workflow {
         effective_workflow(iter_lineage(&self.lineage))
     }
 
     /// Approvals required for a change of this namespace's values; 0 if direct writes are allowed.
-    pub fn required_approvals(&self) -> u8 {
+    pub(crate) fn required_approvals(&self) -> u8 {
         let workflow = self.workflow();
         if workflow.require_approval {
             workflow.min_approvers
@@ -45,13 +45,13 @@ impl Effect {
     }
 
     /// The indirectly changed views that have `protectInherited` in effect.
-    pub fn protected(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
+    pub(crate) fn protected(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
         self.indirectly_changed()
             .filter(|view| is_protected(&view.lineage, cluster))
     }
 
     /// Approvals that the strictest protected view requires; 0 if none requires any.
-    pub fn required_approvals(&self, cluster: &ClusterRecord) -> u8 {
+    pub(crate) fn required_approvals(&self, cluster: &ClusterRecord) -> u8 {
         let required = self.protected(cluster).map(ViewEffect::required_approvals);
         required.max().unwrap_or(0)
     }

@@ -14,7 +14,7 @@ use super::{TargetName, WebhookEvent};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Delivery {
     /// `msg_EVENT_DEPTH_TARGET`, where DEPTH is the number of segments of `namespace`. Unique and the same for every
-    /// attempt, so that receivers can deduplicate. At most [`Delivery::MAX_ID_BYTES`].
+    /// attempt, so that receivers can deduplicate. At most 160 bytes.
     pub id: String,
     /// The namespace that configures the target. The event may come from a descendant.
     pub namespace: NamespacePath,
@@ -132,7 +132,6 @@ impl fmt::Display for DeliveryResult {
 }
 
 impl Delivery {
-    pub const MAX_ID_BYTES: usize = 160;
     pub const MAX_RESULT_BYTES: usize = 256;
     /// Backoff in seconds after each failed attempt: about three days in total, as Standard Webhooks 1.0 recommends.
     /// The attempt after the last delay is final.

@@ -28,14 +28,14 @@ const ROOT: usize = 6;
 /// The path of each namespace and the object that declares it. The last one is created over HTTP.
 pub const NAMESPACES: [(&str, &str); 4] = [("/pay", "pay"), ("/pay/eu", "eu"), ("/alone", "alone"), ("/web", "web")];
 /// The aliases that a history can add, as (login, person).
-pub const ALIASES: [(&str, &str); 4] = [
+pub(crate) const ALIASES: [(&str, &str); 4] = [
     ("user:eve", "user:ada"),
     ("user:dan", "user:carol"),
     ("user:bob", "user:rob"),
     ("user:zoe", "user:ann"),
 ];
-pub const KEYS: [&str; 2] = ["rate", "limit"];
-pub const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
+pub(crate) const KEYS: [&str; 2] = ["rate", "limit"];
+pub(crate) const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
 
 /// Whether a generated stamp is valid, or how it is invalid.
 #[derive(Clone, Copy, Debug)]

@@ -22,7 +22,7 @@ use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHead
 use ed25519_dalek::SigningKey;
 
 /// Kubernetes namespace of the cluster.
-pub const KUBERNETES_NAMESPACE: &str = "confman";
+pub(crate) const KUBERNETES_NAMESPACE: &str = "confman";
 /// ID of the stamp key that a new `World` trusts.
 pub const KEY: &str = "k1";
 /// Lifetime of that stamp key, in days.

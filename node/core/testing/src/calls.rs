@@ -11,7 +11,7 @@ use crate::builders::{caller, key, path, put_entry_command, spec, subject, value
 use crate::world::World;
 
 /// The HTTP command for `action` in the current `world`, or `None` for any other kind of action.
-pub fn http_command(world: &World, action: &HistoryAction) -> Option<Command> {
+pub(crate) fn http_command(world: &World, action: &HistoryAction) -> Option<Command> {
     let key_path = |at: &(usize, usize)| (path(NAMESPACES[at.0].0), key(KEYS[at.1]));
     let command = match action {
         HistoryAction::Draft { who, at, value: wanted } => {
@@ -122,7 +122,7 @@ pub fn put_or_delete_spec(namespace_ref: &str, key: &str, value: Option<u8>) -> 
 }
 
 /// A change to the other key for some inputs, which turns the request into a change set.
-pub fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyChange> {
+pub(crate) fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyChange> {
     let other = match (value?, who % 3) {
         (3, 0) => None,
         (3, _) => Some(u8::from(who.is_multiple_of(2))),
@@ -132,7 +132,7 @@ pub fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyCha
 }
 
 /// Returns `at` if that key is live, or else any live key, so that deletions and metadata edits usually hit one.
-pub fn prefer_live_key(world: &World, at: (usize, usize)) -> (usize, usize) {
+pub(crate) fn prefer_live_key(world: &World, at: (usize, usize)) -> (usize, usize) {
     let is_live = |at: &(usize, usize)| world.live_version(NAMESPACES[at.0].0, KEYS[at.1]).is_some();
     let everywhere = (0..NAMESPACES.len()).flat_map(|namespace| (0..KEYS.len()).map(move |key| (namespace, key)));
     std::iter::once(at).chain(everywhere).find(is_live).unwrap_or(at)
