@@ -208,7 +208,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "replaces the recording; needs the released binary"]
-async fn record_release_data() {
+async fn record_released_data() {
     let (node, release) = released_node();
     let directory = tempfile::tempdir().expect("a temporary directory");
     let out = directory.path();
