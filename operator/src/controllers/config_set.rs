@@ -72,6 +72,7 @@ pub async fn run(
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
             if let Err(error) = result {
+                context.evict_if_not_found(&error);
                 tracing::debug!(error = with_causes(&error), "the controller of ConfigSets");
             }
         })
@@ -123,4 +124,49 @@ fn error_policy(summary: Arc<ConfigSetSummary>, error: &Error, context: Arc<Cont
     let (config_set, error) = (summary.name_any(), with_causes(error));
     tracing::warn!(config_set, error, ?delay, "a ConfigSet is retried");
     Action::requeue(delay)
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::extract::RawQuery;
+    use serde_json::json;
+
+    use super::*;
+    use crate::runtime::context::tests::context_with_unresponsive_api;
+
+    async fn list_nothing(RawQuery(query): RawQuery) -> String {
+        if query.is_some_and(|query| query.contains("watch=true")) {
+            std::future::pending::<()>().await;
+        }
+        json!({"metadata": {"resourceVersion": "1"}, "items": []}).to_string()
+    }
+
+    #[tokio::test]
+    async fn deleted_set_is_evicted_from_the_caches() {
+        let (context, listener) = context_with_unresponsive_api();
+        listener.set_nonblocking(true).expect("a socket");
+        let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(list_nothing)).into_future());
+
+        let mut deleted = ObjectRef::new("shop").within("apps");
+        deleted.extra.uid = Some("u".to_owned());
+        context.backoffs.next_delay("u");
+        let context = Arc::new(context);
+        let sets = controller(&context.client, &context).reconcile_on(futures::stream::iter([deleted]));
+        let running = Box::pin(run(
+            sets,
+            &context.client,
+            Arc::clone(&context),
+            CancellationToken::new(),
+        ));
+        let evicted = async {
+            while context.backoffs.count("u") > 0 {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        tokio::select! {
+                    () = running => unreachable!("the controller was not stopped"),
+                    waited = tokio::time::timeout(Duration::from_secs(10), evicted) => waited.expect("the set is evicted"),
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_crds::PublishRequest;
 use confman_translate::text::truncate;
 use k8s_openapi::NamespaceResourceScope;
 use kube::runtime::controller::Error as ControllerError;
@@ -245,8 +246,11 @@ impl Context {
     pub fn evict_if_not_found<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
         if let ControllerError::ObjectNotFound(deleted) = error {
             self.forget(deleted.extra.uid.as_deref().unwrap_or_default());
-            self.request_queue()
-                .forget(deleted.namespace.as_deref().unwrap_or_default(), &deleted.name);
+            // The queue is keyed by name, which an object of another kind may share.
+            if deleted.dyntype.kind == PublishRequest::kind(&()) {
+                let namespace = deleted.namespace.as_deref().unwrap_or_default();
+                self.request_queue().forget(namespace, &deleted.name);
+            }
         }
     }
 
