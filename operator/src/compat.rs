@@ -48,7 +48,7 @@ pub use self::ReconcileLog as Looks;
 }
 
 pub mod governance {
-pub use self::{approve_command as how_to_agree, is_truncated as is_cut, restamp_hint as how_to_stamp_again, with_restamp_hint as advised};
+pub use self::{approve_command as how_to_agree, is_truncated as is_cut, restamp_hint as how_to_stamp_again};
     pub use confman_translate::pending::is_truncated;
 
     pub use crate::controllers::governance::*;
@@ -85,7 +85,7 @@ pub use self::run as control;
 }
 
 pub mod reach {
-pub use self::{CommandResult as Verdict, Reachability as Reach, classify_response as verdict, rejection_reason as name, to_cluster as cluster};
+pub use self::{CommandResult as Verdict, classify_response as verdict, rejection_reason as name};
     pub use crate::node_client::command_result::*;
     pub use crate::runtime::connect::*;
 }
@@ -119,7 +119,9 @@ pub(crate) mod in_cli_check { pub use crate::cli::check::CheckResult as Finding;
 pub(crate) mod in_cli_run { pub use crate::cli::run::run_with_config as operate; }
 pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::run as control; }
 pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::run as control; }
-pub(crate) mod in_controllers_governance { pub use crate::controllers::governance::{approve_command as how_to_agree, restamp_hint as how_to_stamp_again, with_restamp_hint as advised}; }
+pub(crate) mod in_controllers_governance { pub use crate::controllers::governance::{approve_command as how_to_agree, restamp_hint as how_to_stamp_again};
+    pub fn advised<K: kube::Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String { crate::controllers::governance::with_restamp_hint(object, crate::reason::Cause::from_code(reason, message)).message }
+}
 pub(crate) mod in_controllers_namespace { pub use crate::controllers::namespace::run as control; }
 pub(crate) mod in_controllers_request { pub use crate::controllers::request::run as control; }
 pub(crate) mod in_error { pub use crate::error::NodeClientError as CourierError; }
@@ -136,12 +138,33 @@ pub(crate) mod in_runtime_caches_reconciles { pub use crate::runtime::caches::re
 pub(crate) mod in_runtime_caches_revisions { pub use crate::runtime::caches::revisions::Revisions as News; }
 pub(crate) mod in_runtime_caches_settled { pub use crate::runtime::caches::settled::SyncedRequests as Settled; }
 pub(crate) mod in_runtime_caches_unreachable { pub use crate::runtime::caches::unreachable::UnreachableNodes as Silences; }
-pub(crate) mod in_runtime_conditions { pub use crate::runtime::conditions::ConditionSpec as Wanted; }
+pub(crate) mod in_runtime_conditions {
+    pub use crate::runtime::conditions::ConditionSpec as Wanted;
+    use crate::reason::Cause;
+    impl Wanted { pub fn new(type_: &'static str, status: &'static str, reason: &str, message: impl Into<String>) -> Self { Cause::from_code(reason, message).condition(type_, status) } }
+    pub fn ready(reason: &str, message: impl Into<String>) -> Vec<Wanted> { Cause::from_code(reason, message).ready() }
+    pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<Wanted> { Cause::from_code(reason, message).reconciling() }
+    pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<Wanted> { Cause::from_code(reason, message).stalled() }
+}
 pub(crate) mod in_runtime_context { pub use crate::runtime::context::{CLUSTER_HOST_ROLE as CLUSTER_HOST, EventSpec as Happened, PROJECTOR_ROLE as PROJECTOR, ROLLOUT_ROLE as ROLLOUT, SECRET_READER_ROLE as SECRET_READER, SharedContext as Shared, missing_rbac_message as let_in, request_client as calling_client, role_binding_command as how_to_bind}; }
 pub(crate) mod in_runtime_guards { pub use crate::runtime::guards::AdmissionGuards as Guards; }
 pub(crate) mod in_runtime_patch { pub use crate::runtime::patch::status_with_version as status_since; }
 pub(crate) mod in_runtime_rate_limit { pub use crate::runtime::rate_limit::RateLimiter as Allowance; }
-pub(crate) mod in_runtime_connect { pub use crate::runtime::connect::{Reachability as Reach, to_cluster as cluster}; }
+pub(crate) mod in_runtime_connect {
+    use crate::{error::Error, names::ClusterNames, reason::{Cause, Reason}, runtime::{connect, context::Context, guards::NOT_ENFORCED}};
+    pub const CLUSTER_UNAVAILABLE: &str = "ClusterUnavailable";
+    #[derive(Clone, Debug)]
+    pub enum Reach { Ready(Box<confman_api::client::OperatorClient>, String), NotYet(&'static str, String) }
+    pub async fn cluster(context: &Context, names: &ClusterNames) -> Result<Reach, Error> {
+        Ok(match connect::to_cluster(context, names).await? {
+            Ok(connected) => Reach::Ready(Box::new(connected.client), connected.cluster_id),
+            Err(Cause { reason: Reason::AdmissionNotEnforced, message }) => Reach::NotYet(NOT_ENFORCED, message),
+            Err(Cause { reason: Reason::ClusterMissing, message }) => Reach::NotYet("ClusterMissing", message),
+            Err(Cause { reason: Reason::ClusterNotReady, message }) => Reach::NotYet("ClusterNotReady", message),
+            Err(Cause { message, .. }) => Reach::NotYet(CLUSTER_UNAVAILABLE, message),
+        })
+    }
+}
 pub(crate) mod in_runtime_request_queue { pub use crate::runtime::request_queue::FairQueue as Turns; }
 pub(crate) mod in_runtime_service_accounts { pub use crate::runtime::service_accounts::TokenIssuerCache as TokenIssuers; }
 pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::ConstantBackoff as Pause; }

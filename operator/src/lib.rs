@@ -20,6 +20,8 @@ pub mod controllers;
 pub mod error;
 pub mod names;
 pub mod node_client;
+mod reason;
+mod request_state;
 mod rollout_phase;
 pub mod runtime;
 mod secret;

@@ -5,7 +5,7 @@ use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageSta
 
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
-/// Converts a log index to the signed integer that the status stores.
+/// Converts a log index, term or version to the signed integer that the status stores.
 pub(crate) fn to_revision(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }

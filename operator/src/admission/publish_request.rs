@@ -1,6 +1,6 @@
 //! Admission for `PublishRequest`: validates and stamps the requester on create, and each new review in the status.
 
-use confman_api::internal::Decision;
+use confman_api::internal::{Decision, RequestState};
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
 use confman_crds::{PublishRequestSpec, PublishRequestStatus, RequestedBy, Review};
@@ -16,6 +16,7 @@ use super::review::{
     AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, check_object_depth, parse, require_object, validate,
 };
 use super::state::Admission;
+use crate::request_state;
 use confman_translate::{self as translate, FieldError, check_depth};
 
 impl From<FieldError> for Denial {
@@ -218,11 +219,11 @@ fn check_digest_and_state(object: &RequestObject, review: &Review) -> Result<(),
     if review.decision == "Undo" {
         return translate::terms::check_undoable(&object.status, super::signer::now()).map_err(Denial::conflict);
     }
-    match object.status.state.as_deref() {
-        Some(state @ ("Published" | "Rejected" | "Withdrawn" | "Superseded")) => Err(Denial::conflict(format!(
+    match request_state::parse(object.status.state.as_deref()) {
+        Some(state) if state.is_final() => Err(Denial::conflict(format!(
             "the request is {state}; it can no longer be reviewed"
         ))),
-        Some("Approved") => Ok(()),
+        Some(RequestState::Approved) => Ok(()),
         Some(_) | None if review.decision == "Publish" => Err(Denial::conflict(
             "the request is not approved yet; it can be published once it is",
         )),

@@ -33,6 +33,7 @@ use self::model::ClusterPhase;
 use self::plan::recovery;
 pub use crate::compat::in_controllers_cluster::*;
 use crate::error::{Error, with_causes};
+use crate::reason::Reason;
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
@@ -76,11 +77,11 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
         context.backoffs.reset(&cluster.uid().unwrap_or_default());
         return result;
     };
-    let Some((reason, message)) = permanent_errors::stall_reason(&error, &cluster, &context.namespace) else {
+    let Some(cause) = permanent_errors::stall_reason(&error, &cluster, &context.namespace) else {
         context.publish_failure_event(cluster.as_ref(), &error).await;
         return Err(error);
     };
-    let status = status::stalled_status(&cluster, (reason, &message), &conditions::now());
+    let status = status::stalled_status(&cluster, &cause, &conditions::now());
     if cluster.status.as_ref() != Some(&status) {
         tracing::warn!(
             cluster = cluster.name_any(),
@@ -118,7 +119,8 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
             context.forget(&observed.uid());
             return Ok(Action::await_change());
         }
-        ClusterPhase::Stalled(..) | ClusterPhase::Forming("StampKeysMissing", _) => STALLED_REQUEUE_INTERVAL,
+        ClusterPhase::Stalled(..) => STALLED_REQUEUE_INTERVAL,
+        ClusterPhase::Forming(cause) if cause.reason == Reason::StampKeysMissing => STALLED_REQUEUE_INTERVAL,
         ClusterPhase::Exists | ClusterPhase::Paused if is_ready => READY_REQUEUE_INTERVAL,
         ClusterPhase::Exists | ClusterPhase::Paused => NOT_READY_REQUEUE_INTERVAL,
         ClusterPhase::Forming(..) | ClusterPhase::Changing(..) => CHANGING_REQUEUE_INTERVAL,

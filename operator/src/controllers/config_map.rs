@@ -8,9 +8,10 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
-use self::plan::{ConfigMapWrite, ProjectionFailure};
+use self::plan::ConfigMapWrite;
 use crate::error::Error;
 use crate::names::FIELD_MANAGER;
+use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
 /// Number of a digest's hex digits that are used in object names.
@@ -36,16 +37,11 @@ pub(super) fn is_snapshot_name(projection: &str, name: &str) -> bool {
     digest.is_some_and(|hex| hex.len() == SHORT_DIGEST_LEN && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// The condition reasons that [`classify_denial`] returns: for RBAC, and for a quota or an admission policy.
-pub(super) const DENIAL_REASONS: [&str; 2] = ["Forbidden", "WriteDenied"];
+/// The reasons that [`classify_denial`] returns: for RBAC, and for a quota or an admission policy.
+pub(super) const DENIAL_REASONS: [Reason; 2] = [Reason::Forbidden, Reason::WriteDenied];
 
-/// Converts an API server denial of `ConfigMap` access into a condition reason and message. Returns other errors as is.
-pub(super) fn classify_denial(
-    error: Error,
-    object: &ConfigNamespace,
-    context: &Context,
-) -> Result<ProjectionFailure, Error> {
-    let [forbidden, denied] = DENIAL_REASONS;
+/// Converts an API server denial of `ConfigMap` access into a cause. Returns other errors as is.
+pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &Context) -> Result<Cause, Error> {
     if let Error::Kubernetes { source, .. } = &error
         && let kube::Error::Api(status) = source.as_ref()
         && matches!(status.code, 400 | 403 | 422)
@@ -53,14 +49,14 @@ pub(super) fn classify_denial(
         let detail = &status.message;
         // An RBAC denial reads: User "…" cannot create resource "configmaps".
         if !detail.contains("\" cannot ") {
-            return Ok((denied, format!("a ConfigMap cannot be written: {detail}")));
+            return Ok(Reason::WriteDenied.with(format!("a ConfigMap cannot be written: {detail}")));
         }
         let fix = missing_rbac_message(
             &object.namespace().unwrap_or_default(),
             &context.namespace,
             PROJECTOR_ROLE,
         );
-        return Ok((forbidden, format!("{fix} ({detail})")));
+        return Ok(Reason::Forbidden.with(format!("{fix} ({detail})")));
     }
     Err(error)
 }

@@ -19,15 +19,17 @@ use kube::runtime::reflector::ObjectRef;
 
 pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report};
 use crate::error::Error;
+use crate::reason::Reason;
+use crate::request_state;
 use crate::rollout_phase::{has_rollouts, last_good_revision, to_revision};
-use crate::runtime::conditions::{self, DeliveryReason as Reason};
+use crate::runtime::conditions::{self, DeliveryReason};
 use crate::runtime::context::Context;
 
 /// Reconstructs the report from a stored `Delivered` condition and workload list.
 fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Option<DeliveryReport> {
     conditions.iter().find_map(|found| {
         Some(DeliveryReport {
-            reason: Reason::from_condition(found)?,
+            reason: DeliveryReason::from_condition(found)?,
             message: found.message.clone(),
             workloads: workloads.to_vec(),
         })
@@ -53,11 +55,14 @@ pub(super) async fn add_to_request_status(
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
             let message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
-            (namespace.is_some() || stored.is_some()).then(|| DeliveryReport::new(Reason::Undone, message))
+            (namespace.is_some() || stored.is_some()).then(|| DeliveryReport::new(DeliveryReason::Undone, message))
         }
         (None, None) => stored.filter(|stored| stored.reason.is_final()),
         (None, Some((_, namespace))) => {
-            let is_unchanged = status.conditions.iter().any(|found| found.reason == "AlreadyPublished");
+            let is_unchanged = status
+                .conditions
+                .iter()
+                .any(|found| found.reason == Reason::AlreadyPublished);
             let change = if is_unchanged {
                 find_original_change(request, namespace, client).await?
             } else {
@@ -90,7 +95,7 @@ pub(super) async fn add_to_set_status(
         .as_ref()
         .and_then(|old| final_report_for_same_edit(old, status));
     let published = request.and_then(|request| request.status.as_ref());
-    let report = match published.filter(|request_status| request_status.state.as_deref() == Some("Published")) {
+    let report = match published.filter(|status| request_state::is_published(status.state.as_deref())) {
         Some(published) => report_from_status(&published.conditions, &published.delivery),
         None if !conditions::is_true(&status.conditions, "Ready") => stored_report,
         None => {
@@ -104,7 +109,7 @@ pub(super) async fn add_to_set_status(
             if let Some((path, status)) = namespace.as_ref().filter(|_| stored_report.is_none())
                 && has_unprocessed_publish(path, status, client).await?
             {
-                current = Some(DeliveryReport::new(Reason::Queued, "waiting for its turn"));
+                current = Some(DeliveryReport::new(DeliveryReason::Queued, "waiting for its turn"));
             }
             prefer_final(stored_report, current)
         }
@@ -140,7 +145,7 @@ fn apply_report(report: Option<DeliveryReport>, old: &[Condition], status: &mut 
     if let Some(report) = &report {
         if report.reason.needs_attention() && conditions::is_true(&status.conditions, "Ready") {
             status.conditions.retain(|found| found.type_ != "Ready");
-            desired = conditions::stalled(report.reason.into(), &report.message);
+            desired = Reason::from(report.reason).with(&report.message).stalled();
         }
         desired.push(report.condition());
     }
@@ -158,7 +163,9 @@ fn final_report_for_same_edit(old: &ConfigSetStatus, next: &ConfigSetStatus) -> 
 
 /// Prefers a final `stored` report, which later rollouts must not change, except to report a crash loop after delivery.
 fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>) -> Option<DeliveryReport> {
-    let is_crash_looping = current.as_ref().is_some_and(|it| it.reason == Reason::CrashLooping);
+    let is_crash_looping = current
+        .as_ref()
+        .is_some_and(|it| it.reason == DeliveryReason::CrashLooping);
     let still_applies =
         |stored: &DeliveryReport| stored.reason.is_final() && !(is_crash_looping && stored.reason.is_delivered());
     stored.filter(still_applies).or(current)
@@ -167,7 +174,7 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
 /// If pods are crash-looping, returns the log indexes of the changes that were delivered last.
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
-    namespace_report(status).filter(|report| report.reason == Reason::CrashLooping)?;
+    namespace_report(status).filter(|report| report.reason == DeliveryReason::CrashLooping)?;
     let changes = status
         .rollouts
         .iter()
@@ -282,17 +289,17 @@ fn request_report(
     let mut report = match (report, began) {
         (Some(report), _) => report,
         (None, Some(_)) => return stored.filter(|stored| stored.reason.is_final()),
-        (None, None) => DeliveryReport::new(Reason::Queued, "the rollout has not begun"),
+        (None, None) => DeliveryReport::new(DeliveryReason::Queued, "the rollout has not begun"),
     };
     // Any other failure is already reported in the status of the rollout that it stops.
     let is_stopped = |found: &&Condition| {
-        found.type_ == "Projected" && found.status == "False" && (began.is_none() || found.reason == "Forbidden")
+        found.type_ == "Projected" && found.status == "False" && (began.is_none() || found.reason == Reason::Forbidden)
     };
     if let Some(stopped) = status.conditions.iter().find(is_stopped)
         && report.reason.is_in_progress()
     {
         let message = format!("ConfigNamespace {name}: {}", stopped.message);
-        (report.reason, report.message) = (Reason::RolloutBlocked, message);
+        (report.reason, report.message) = (DeliveryReason::RolloutBlocked, message);
     }
     prefer_final(stored, Some(report))
 }

@@ -15,6 +15,7 @@ use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::node_client::result_cache::{
     ResultCache, is_stamped_after, review_cache_key, sort_for_relay, to_refused_review,
 };
+use crate::reason::{Cause, Reason};
 use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
@@ -43,14 +44,15 @@ pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
-/// Appends the restamp hint to a rejection `message` if only a new stamp can fix `reason`.
-pub fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String {
-    match reason {
-        "InvalidStamp" | "StaleGovernanceStamp" | "UnknownStampKey" | "StampKeyExpired" => {
-            format!("{message}. {}", restamp_hint(object))
-        }
-        _ => message.to_owned(),
+/// Appends the restamp hint to the message of a rejection that only a new stamp can fix.
+pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut cause: Cause) -> Cause {
+    if matches!(
+        cause.reason,
+        Reason::InvalidStamp | Reason::StaleGovernanceStamp | Reason::UnknownStampKey | Reason::StampKeyExpired
+    ) {
+        cause.message = format!("{}. {}", cause.message, restamp_hint(object));
     }
+    cause
 }
 
 /// Relays every review of `pending` that the cluster has not counted, and returns the rejected ones. Results are cached
@@ -70,7 +72,7 @@ pub(crate) async fn relay_reviews(
         let cache_key = review_cache_key(review, revision);
         let result = match (cached.get(cache_key), review_command(review, pending)) {
             (Some(cached_result), _) => cached_result.clone(),
-            (None, Err((reason, message))) => CommandResult::Refused(reason.to_owned(), message),
+            (None, Err(cause)) => CommandResult::Refused(cause.reason.to_string(), cause.message),
             (None, Ok(mut command)) => {
                 let mut result = match signer {
                     Some(signer) => signer.sign_review(&mut command).await?,
@@ -104,13 +106,14 @@ fn needs_relay(review: &Review, pending: &PendingGovernance) -> bool {
     review.reviewed_digest == pending.digest.to_string() && !is_counted
 }
 
-fn review_command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, (&'static str, String)> {
+fn review_command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, Cause> {
     let stamp = review.stamp.as_ref().filter(|stamp| stamp.username == review.reviewer);
     let stamp = stamp.ok_or_else(|| {
         let message = "the review has no stamp of its reviewer: check that the admission service runs";
-        ("NotStamped", message.to_owned())
+        Reason::NotStamped.with(message)
     })?;
-    let signed = translate::signed_review(review, stamp).map_err(|error| ("InvalidStamp", error.to_string()))?;
+    let signed =
+        translate::signed_review(review, stamp).map_err(|error| Reason::InvalidStamp.with(error.to_string()))?;
     Ok(ReviewRequest {
         request_id: pending.request_id.clone(),
         review: ReviewOf::Stamped(Box::new(signed)),

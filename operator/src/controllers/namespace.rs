@@ -32,6 +32,7 @@ use self::sync::SyncResult;
 pub use crate::compat::in_controllers_namespace::*;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
+use crate::reason::Cause;
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
@@ -127,9 +128,10 @@ async fn reconcile_namespace(
     let mut plan = plan::plan(&observed);
     let (result, signing_error) = match execute::execute(&plan, &observed, client.as_ref(), context).await {
         Err(Error::Unsigned { reason, message }) => {
-            plan = Plan::Wait(reason, message.clone());
+            let cause = Cause::from_code(reason, &message);
+            plan = Plan::Wait(cause.clone());
             // As after a rejection, keep projecting with the settings that are in effect.
-            let result = DeclareResult::Rejected(reason.to_owned(), message.clone());
+            let result = DeclareResult::Rejected(cause);
             (result, Some(Error::Unsigned { reason, message }))
         }
         result => (result?, None),
@@ -203,9 +205,9 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
             ),
         }),
         // Name no author, since the stamp may be what is wrong.
-        DeclareResult::Rejected(reason, message) => Some(EventSpec {
+        DeclareResult::Rejected(Cause { reason, message }) => Some(EventSpec {
             is_warning: true,
-            reason: reason.clone(),
+            reason: reason.to_string(),
             action: "Declare".to_owned(),
             note: format!("the cluster refuses {path}: {message}"),
         }),
@@ -236,6 +238,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::reason::Reason;
 
     #[test]
     fn declaration_event_names_only_verified_author() {
@@ -267,10 +270,7 @@ mod tests {
             "user:ann declared /payments, revision 7"
         );
         assert!(note(DeclareResult::Pending("pr-7".to_owned())).starts_with("user:ann requests looser governance"));
-        let refused = note(DeclareResult::Rejected(
-            "InvalidStamp".to_owned(),
-            "it is forged".to_owned(),
-        ));
+        let refused = note(DeclareResult::Rejected(Reason::InvalidStamp.with("it is forged")));
         assert!(!refused.contains("ann"), "{refused}");
     }
 }

@@ -30,6 +30,7 @@ pub use crate::compat::in_controllers_request::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
+use crate::reason::Cause;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::revisions::DeclarationChange;
 use crate::runtime::context::Context;
@@ -185,7 +186,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let result = execute::execute(&plan, &observed, client.as_ref(), context).await;
     let (old, read_version) = (observed.object.status.as_ref(), observed.object.resource_version());
     if let Err(Error::Unsigned { reason, message }) = &result
-        && let Some(status) = status::awaiting_signature(&observed, reason, message, &now)
+        && let Some(status) = status::awaiting_signature(&observed, Cause::from_code(reason, message), &now)
     {
         status::write(summary, read_version.clone(), old, &status, context).await?;
     }

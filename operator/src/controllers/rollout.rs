@@ -47,7 +47,7 @@ use crate::controllers::config_map;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::rollout_phase::{has_rollouts, to_revision};
-use crate::runtime::connect::{self, Reachability};
+use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
@@ -116,17 +116,14 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     object.spec.deletion_policy = status.deletion_policy;
 
     let names = ClusterNames::referred_to_by(&object);
-    let (Reachability::Ready(nodes, cluster_id), Some(cluster)) = (
-        connect::to_cluster(context, &names).await?,
-        connect::find_cluster(context, &names.namespace, &names.cluster).await?,
-    ) else {
+    let Ok(connected) = connect::to_cluster(context, &names).await? else {
         return Ok(RETRY_DELAY);
     };
     let owner = RolloutOwner {
         path: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         object: &object,
-        cluster: &cluster,
-        node_client: &nodes,
+        cluster: &connected.cluster,
+        node_client: &connected.client,
         context,
     };
     let Some(declared) = claimed_namespace(&owner).await? else {
@@ -140,7 +137,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         results.push(Box::pin(advance_rollout(&owner, index, &mut progress)).await);
     }
     if let Some(settings) = &object.spec.watch {
-        let initial = watch::initial_progress(&cluster_id, to_revision(declared.revision));
+        let initial = watch::initial_progress(&connected.cluster_id, to_revision(declared.revision));
         results.push(Box::pin(advance_watch(&owner, settings, initial, &mut progress)).await);
     }
     execute::delete_unused(&owner, &before, &progress.rollouts).await?;

@@ -1,6 +1,8 @@
-//! Builds status conditions by the Kubernetes API conventions: `lastTransitionTime` changes only with `status`.
+//! The status helper of all controllers: turns a `Cause` into conditions, and merges them into a status by the
+//! Kubernetes API conventions, under which `lastTransitionTime` changes only with `status`.
 
 pub use crate::compat::in_runtime_conditions::*;
+use crate::reason::{Cause, Reason};
 use confman_crds::DELIVERED;
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -25,39 +27,32 @@ pub struct ConditionSpec {
     pub message: String,
 }
 
-impl ConditionSpec {
-    pub fn new(type_: &'static str, status: &'static str, reason: &str, message: impl Into<String>) -> Self {
-        Self {
+impl Cause {
+    /// Returns the condition `type_` with this reason and message.
+    pub(crate) fn condition(&self, type_: &'static str, status: &'static str) -> ConditionSpec {
+        ConditionSpec {
             type_,
             status,
-            reason: reason.to_owned(),
-            message: message.into(),
+            reason: self.reason.to_string(),
+            message: self.message.clone(),
         }
     }
-}
 
-/// Returns `Ready=True`: the object is fully reconciled.
-pub fn ready(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
-    vec![ConditionSpec::new("Ready", "True", reason, message)]
-}
+    /// Returns `Ready=True`: the object is fully reconciled.
+    pub(crate) fn ready(&self) -> Vec<ConditionSpec> {
+        vec![self.condition("Ready", "True")]
+    }
 
-/// Returns `Ready=False` and `Reconciling=True`: work is in progress or waits for another object, with no action
-/// needed.
-pub fn reconciling(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
-    let message = message.into();
-    vec![
-        ConditionSpec::new("Ready", "False", reason, message.clone()),
-        ConditionSpec::new("Reconciling", "True", reason, message),
-    ]
-}
+    /// Returns `Ready=False` and `Reconciling=True`: work is in progress or waits for another object, with no action
+    /// needed.
+    pub(crate) fn reconciling(&self) -> Vec<ConditionSpec> {
+        vec![self.condition("Ready", "False"), self.condition("Reconciling", "True")]
+    }
 
-/// Returns `Ready=False` and `Stalled=True`: no progress is possible until a user changes something.
-pub fn stalled(reason: &str, message: impl Into<String>) -> Vec<ConditionSpec> {
-    let message = message.into();
-    vec![
-        ConditionSpec::new("Ready", "False", reason, message.clone()),
-        ConditionSpec::new("Stalled", "True", reason, message),
-    ]
+    /// Returns `Ready=False` and `Stalled=True`: no progress is possible until a user changes something.
+    pub(crate) fn stalled(&self) -> Vec<ConditionSpec> {
+        vec![self.condition("Ready", "False"), self.condition("Stalled", "True")]
+    }
 }
 
 /// Converts `desired` to conditions, keeping the transition time of each whose status is the same in `current`.
@@ -88,7 +83,7 @@ pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
         .any(|condition| condition.type_ == type_ && condition.status == "True")
 }
 
-/// The reason of a `Delivered` condition. If several apply, the last in this order is reported.
+/// The `Reason`s of a `Delivered` condition. If several apply, the last in this order is reported.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::EnumString, strum::IntoStaticStr, strum::VariantArray,
 )]
@@ -110,6 +105,12 @@ pub(crate) enum DeliveryReason {
     RolloutFailed,
     Replaced,
     Undone,
+}
+
+impl From<DeliveryReason> for Reason {
+    fn from(reason: DeliveryReason) -> Self {
+        Self::from(<&str>::from(reason))
+    }
 }
 
 impl DeliveryReason {
@@ -165,16 +166,23 @@ mod tests {
     #[test]
     fn transition_time_changes_only_with_status() {
         let at = |second| Time(jiff::Timestamp::from_second(second).expect("in range"));
-        let first = merge(&[], &stalled("A", "a"), Some(1), &at(1));
-        let second = merge(&first, &stalled("B", "b"), Some(2), &at(2));
+        let first = merge(&[], &Cause::from_code("A", "a").stalled(), Some(1), &at(1));
+        let second = merge(&first, &Cause::from_code("B", "b").stalled(), Some(2), &at(2));
         assert_eq!(second[0].last_transition_time, at(1));
         assert_eq!(
             (second[0].reason.as_str(), second[0].observed_generation),
             ("B", Some(2))
         );
-        let third = merge(&second, &ready("C", "c"), Some(2), &at(3));
+        let third = merge(&second, &Cause::from_code("C", "c").ready(), Some(2), &at(3));
         assert_eq!(third.len(), 1, "conditions that no longer hold are gone");
         assert_eq!(third[0].last_transition_time, at(3));
+    }
+
+    #[test]
+    fn every_delivery_reason_is_a_known_reason() {
+        for reason in <DeliveryReason as strum::VariantArray>::VARIANTS {
+            assert!(!matches!(Reason::from(*reason), Reason::Other(_)), "{reason:?}");
+        }
     }
 
     /// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.
@@ -182,9 +190,15 @@ mod tests {
     fn committed_gitops_conditions_snapshot_is_current() {
         let at = Time(jiff::Timestamp::UNIX_EPOCH);
         let forms = [
-            ("ready", ready("Serving", "all nodes serve")),
-            ("reconciling", reconciling("NodesMissing", "waiting for demo-2")),
-            ("stalled", stalled("PathClaimed", "another object has this path")),
+            ("ready", Reason::Serving.with("all nodes serve").ready()),
+            (
+                "reconciling",
+                Reason::NodesMissing.with("waiting for demo-2").reconciling(),
+            ),
+            (
+                "stalled",
+                Cause::from_code("PathClaimed", "another object has this path").stalled(),
+            ),
         ];
         let conditions = forms.map(|(form, desired)| (form, merge(&[], &desired, Some(1), &at)));
         let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");

@@ -1,5 +1,5 @@
 //! Resolves a `clusterRef` or `namespaceRef` to a client for the cluster's nodes. If that is not possible yet, returns
-//! the reason and message for the object's condition instead.
+//! the cause for the object's condition instead.
 
 use std::sync::Arc;
 
@@ -9,56 +9,48 @@ use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::runtime::reflector::ObjectRef;
 
 use super::context::Context;
-use super::guards::NOT_ENFORCED;
 pub use crate::compat::in_runtime_connect::*;
 use crate::error::{Error, NodeClientError, is_outage, with_causes};
 use crate::names::{ClusterNames, cluster_version, has_recorded_id};
+use crate::reason::{Cause, Reason};
 
-/// Condition reason: the cluster is unreachable or has no leader.
-pub const CLUSTER_UNAVAILABLE: &str = "ClusterUnavailable";
-
-/// Condition reason: the referenced `ConfigNamespace` does not exist.
-pub(crate) const NAMESPACE_MISSING: &str = "NamespaceMissing";
-
-/// Whether the operator can send commands to a cluster.
-#[derive(Clone, Debug)]
-pub enum Reachability {
-    /// A client for the cluster's nodes, and the cluster ID.
-    Ready(Box<OperatorClient>, String),
-    /// The cluster cannot be used yet; holds a condition reason and message.
-    NotYet(&'static str, String),
+/// A client for the nodes of a bootstrapped cluster.
+pub(crate) struct ClusterClient {
+    pub client: OperatorClient,
+    pub cluster_id: String,
+    pub cluster: Arc<ConfmanCluster>,
 }
 
 /// Returns a client for the cluster `names`, provided that admission is enforced and the cluster is bootstrapped.
-pub async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Reachability, Error> {
+pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Result<ClusterClient, Cause>, Error> {
     let (namespace, name) = (&names.namespace, &names.cluster);
     if let Some(violation) = context.guards.violation() {
-        return Ok(Reachability::NotYet(NOT_ENFORCED, violation));
+        return Ok(Err(Reason::AdmissionNotEnforced.with(violation)));
     }
     let Some(cluster) = find_cluster(context, namespace, name).await? else {
         let message =
             format!("spec.clusterRef.name: there is no ConfmanCluster {name} in Kubernetes namespace {namespace}");
-        return Ok(Reachability::NotYet("ClusterMissing", message));
+        return Ok(Err(Reason::ClusterMissing.with(message)));
     };
-    let Some(id) = cluster.status.as_ref().and_then(|status| status.cluster_id.clone()) else {
+    let Some(cluster_id) = cluster.status.as_ref().and_then(|status| status.cluster_id.clone()) else {
         let message = format!("ConfmanCluster {name} is not bootstrapped yet");
-        return Ok(Reachability::NotYet("ClusterNotReady", message));
+        return Ok(Err(Reason::ClusterNotReady.with(message)));
     };
     Ok(match context.node_clients().get(&cluster).await {
-        Ok(node_client) => Reachability::Ready(Box::new(node_client), id),
+        Ok(client) => Ok(ClusterClient {
+            client,
+            cluster_id,
+            cluster,
+        }),
         // An API server outage says nothing about the cluster, so retry instead of setting a condition.
         Err(NodeClientError::Read(error)) if is_outage(&error) => return Err(NodeClientError::Read(error).into()),
-        Err(error) => Reachability::NotYet(CLUSTER_UNAVAILABLE, with_causes(&error)),
+        Err(error) => Err(Reason::ClusterUnavailable.with(with_causes(&error))),
     })
 }
 
 /// Returns the cached cluster if it is bootstrapped. Otherwise reads it live, so that a stale cache cannot cause a
 /// false "missing" or "not ready".
-pub(crate) async fn find_cluster(
-    context: &Context,
-    namespace: &str,
-    name: &str,
-) -> Result<Option<Arc<ConfmanCluster>>, Error> {
+async fn find_cluster(context: &Context, namespace: &str, name: &str) -> Result<Option<Arc<ConfmanCluster>>, Error> {
     let cached = context.stores().clusters.get(&ObjectRef::new(name).within(namespace));
     if let Some(cached) = cached.filter(|cluster| has_recorded_id(cluster)) {
         return Ok(Some(cached));
@@ -82,62 +74,47 @@ pub(crate) struct ClusterConnection {
 }
 
 impl ClusterConnection {
-    /// Returns `self` if the cluster is at least at `version`, else a condition reason and message that name `feature`.
-    pub(crate) fn require_version(self, version: u16, feature: &str) -> Result<Self, (&'static str, String)> {
-        if self.cluster_version >= version {
-            return Ok(self);
-        }
-        Err(version_too_old(version, feature))
+    /// Returns `self` if the cluster is at least at `version`, else a cause that names `feature`.
+    pub(crate) fn require_version(self, version: u16, feature: &str) -> Result<Self, Cause> {
+        check_version(self.cluster_version, version, feature).map(|()| self)
     }
 }
 
-/// Returns a condition reason and message if the cluster is below the `version` that `feature` requires.
-pub(crate) async fn check_version(
-    context: &Context,
-    names: &ClusterNames,
-    version: u16,
-    feature: &str,
-) -> Result<Option<(&'static str, String)>, Error> {
-    Ok((current_version(context, names).await? < version).then(|| version_too_old(version, feature)))
-}
-
-pub(crate) async fn current_version(context: &Context, names: &ClusterNames) -> Result<u16, Error> {
-    let found = find_cluster(context, &names.namespace, &names.cluster).await?;
-    Ok(found.map_or(1, |found| cluster_version(&found)))
-}
-
-fn version_too_old(version: u16, feature: &str) -> (&'static str, String) {
+/// Fails if the cluster's `current` version is below the `version` that `feature` requires.
+pub(crate) fn check_version(current: u16, version: u16, feature: &str) -> Result<(), Cause> {
+    if current >= version {
+        return Ok(());
+    }
     let message = format!(
         "{feature} needs cluster version {version}; upgrade the nodes, and wait for status.clusterVersion of the ConfmanCluster"
     );
-    ("ClusterVersionTooOld", message)
+    Err(Reason::ClusterVersionTooOld.with(message))
 }
 
-/// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error is a condition reason and
-/// message.
+/// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error is for the conditions.
 pub(crate) async fn to_namespace(
     namespace: &str,
     name: &str,
     context: &Context,
-) -> Result<Result<ClusterConnection, (&'static str, String)>, Error> {
+) -> Result<Result<ClusterConnection, Cause>, Error> {
     let Some(found) = find_config_namespace(namespace, name, context).await? else {
         let message =
             format!("spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace {namespace}");
-        return Ok(Err((NAMESPACE_MISSING, message)));
+        return Ok(Err(Reason::NamespaceMissing.with(message)));
     };
     let revision = revision(&found);
     if revision.is_none() {
         let message = format!("ConfigNamespace {name} is not declared in its cluster yet; its conditions say why");
-        return Ok(Err(("NamespaceNotReady", message)));
+        return Ok(Err(Reason::NamespaceNotReady.with(message)));
     }
     let names = ClusterNames::referred_to_by(&found);
     Ok(match to_cluster(context, &names).await? {
-        Reachability::NotYet(reason, message) => Err((reason, message)),
-        Reachability::Ready(client, cluster_id) => Ok(ClusterConnection {
-            client: *client,
-            cluster_id,
+        Err(cause) => Err(cause),
+        Ok(connected) => Ok(ClusterConnection {
+            client: connected.client,
+            cluster_id: connected.cluster_id,
             path: NamespacePath::parse(&found.spec.path).map_err(|_| Error::Incomplete("usable path"))?,
-            cluster_version: current_version(context, &names).await?,
+            cluster_version: cluster_version(&connected.cluster),
             revision,
         }),
     })

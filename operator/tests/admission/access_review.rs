@@ -23,9 +23,7 @@ async fn access_review_passes_user_extra_to_authorizer() {
     for (oid, expected) in [("reviewer", true), ("other", false)] {
         let user = json!({"username": "ada@example.com", "extra": {"oid": [oid]}});
         let user: UserInfo = serde_json::from_value(user).expect("a user");
-        let allowed = lookup
-            .is_authorized(&user, "approve", ("publishrequests", "apps", "one"))
-            .await;
-        assert_eq!(allowed, Ok(expected), "{oid}");
+        let allowed = lookup.is_authorized(&user, "approve", "publishrequests", "apps", "one");
+assert_eq!(allowed.await, Ok(expected), "{oid}");
     }
 }

@@ -101,10 +101,13 @@ async fn tenant_namespace_declares_only_delegated_paths() {
         world: &world,
         namespace: namespace.clone(),
     };
-    let by_platform = |min_approvers: i32| ("platform", json!({"minApprovers": min_approvers}));
-    tenant.declare("payments", "/teams/payments", by_platform(1)).await;
+    let declare = async |name: &str, path: &str, min_approvers: i32| {
+        let workflow = json!({"minApprovers": min_approvers});
+        tenant.declare(name, path, "platform", workflow).await;
+    };
+    declare("payments", "/teams/payments", 1).await;
     tenant.wait_condition("payments", "Ready", "Declared").await;
-    tenant.declare("orders", "/teams/orders", by_platform(1)).await;
+    declare("orders", "/teams/orders", 1).await;
     let message = tenant.wait_condition("orders", "Stalled", "NotDelegated").await;
     let missing = format!("spec.delegations of the ConfmanCluster has no entry with kubernetesNamespace {namespace}");
     assert!(message.contains(&missing), "{message}");
@@ -127,7 +130,7 @@ async fn tenant_namespace_declares_only_delegated_paths() {
         .wait_condition("payments", "Delegated", "DelegationRemoved")
         .await;
     tenant.wait_condition("payments", "Ready", "Declared").await;
-    tenant.declare("payments", "/teams/payments", by_platform(2)).await;
+    declare("payments", "/teams/payments", 2).await;
     tenant.wait_condition("payments", "Stalled", "NotDelegated").await;
     operator.stop().await;
 }

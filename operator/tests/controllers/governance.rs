@@ -18,9 +18,10 @@ pub(crate) async fn set_governance_reviews(world: &World, name: &str, decisions:
         .status
         .and_then(|status| status.governance)
         .expect("it is shown");
+    let stamper = &world.stamper;
     let reviews: Vec<_> = decisions
         .iter()
-        .map(|decisions| world.stamper.governance_review(&cluster_id, &uid, &pending, *decisions))
+        .map(|(user, decision)| stamper.governance_review(&cluster_id, &uid, &pending, user, *decision))
         .collect();
     let patch = json!({"status": {"reviews": reviews}});
     let api = world.api::<ConfigNamespace>();

@@ -70,11 +70,8 @@ async fn operator_may_only_restart_opted_in_workloads() {
     );
 
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
-    let (canary, opted_in) = (
-        (namespace, "Deployment", "shop-canary"),
-        json!({ROLLOUT_OPT_IN: "payments"}),
-    );
-    apply_workload(client, canary, opted_in.clone()).await;
+    let opted_in = json!({ROLLOUT_OPT_IN: "payments"});
+    apply_workload(client, namespace, "Deployment", "shop-canary", opted_in.clone()).await;
     world.publish("first", "v1").await;
     world.wait_reason("first", "RollingOut").await;
     let deployments = world.api::<Deployment>();
@@ -95,7 +92,7 @@ async fn operator_may_only_restart_opted_in_workloads() {
         .map(|found| format!("{} {:?}", found.name, found.state))
         .collect();
     assert_eq!(states, ["shop-canary RollingOut", "shop-main Waiting"]);
-    let generation = apply_workload(client, canary, opted_in.clone()).await;
+    let generation = apply_workload(client, namespace, "Deployment", "shop-canary", opted_in.clone()).await;
     assert_eq!(
         generation, restarted.metadata.generation,
         "applying it again changes nothing"

@@ -9,6 +9,7 @@ use kube::ResourceExt as _;
 
 use super::model::Observed;
 use crate::error::with_causes;
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
@@ -81,27 +82,23 @@ pub(super) fn succeeded_condition(
         .get(BACKUP_AFTER_ANNOTATION)
         .map(|text| Timestamp::parse(text));
     if let Some(Err(error)) = &after {
-        return Some(ConditionSpec::new(
-            BACKUP_SUCCEEDED,
-            "False",
-            "InvalidTime",
-            format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}"),
-        ));
+        let message = format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}");
+        return Some(Reason::InvalidTime.with(message).condition(BACKUP_SUCCEEDED, "False"));
     }
     let backups = || statuses.iter().flatten().map(|node| &node.backup);
     let newest = backups().filter_map(|backup| backup.last_at).max();
     let failed = backups()
         .filter_map(|backup| backup.failed.as_ref())
         .max_by_key(|failed| failed.at);
-    let condition = |status, reason, message| Some(ConditionSpec::new(BACKUP_SUCCEEDED, status, reason, message));
+    let condition = |status, reason, message| Some(Cause { reason, message }.condition(BACKUP_SUCCEEDED, status));
     if let Some(failed) = failed.filter(|failed| Some(failed.at) > newest) {
         let before = newest.map_or_else(|| "there is none".to_owned(), |at| format!("the newest one is of {at}"));
-        return condition("False", "Failed", format!("{}; {before}", failed.error));
+        return condition("False", Reason::Failed, format!("{}; {before}", failed.error));
     }
     let Some(newest) = newest else {
         return condition(
             "Unknown",
-            "NoneYet",
+            Reason::NoneYet,
             "the nodes know of none since they started".to_owned(),
         );
     };
@@ -110,14 +107,14 @@ pub(super) fn succeeded_condition(
         && is_pending(after, now)
     {
         let message = format!("a backup after {after} is requested; the newest backup is of {newest}");
-        return condition("Unknown", "Pending", message);
+        return condition("Unknown", Reason::Pending, message);
     }
     let age = Duration::from_millis(u64::try_from(now.as_millis() - newest.as_millis()).unwrap_or(0));
     let limit = Duration::from_secs(u64::try_from(interval).unwrap_or(0)) + OVERDUE_TOLERANCE;
     if interval > 0 && age > limit {
-        return condition("False", "TooOld", format!("the newest backup is of {newest}"));
+        return condition("False", Reason::TooOld, format!("the newest backup is of {newest}"));
     }
-    condition("True", "Taken", format!("the newest backup is of {newest}"))
+    condition("True", Reason::Taken, format!("the newest backup is of {newest}"))
 }
 
 /// Whether a backup request for the time `after` is still open. The requester's clock may be slightly ahead.
@@ -140,7 +137,7 @@ pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<Condi
     // A former leader still reports its failure after another node has taken a backup and pruned.
     let is_latest = reported().all(|backup| backup.last_at <= Some(failed.at));
     let message = format!("{}; pruning is tried again with the next backup", failed.error);
-    is_latest.then(|| ConditionSpec::new("BackupsPruned", "False", "PruningFailed", message))
+    is_latest.then(|| Reason::PruningFailed.with(message).condition("BackupsPruned", "False"))
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ use super::model::Observed;
 use crate::controllers::governance::{approve_command, relay_reviews, restamp_hint, with_restamp_hint};
 use crate::error::{Error, with_causes};
 use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::signing::StampSigner;
@@ -30,9 +31,6 @@ use crate::runtime::signing::StampSigner;
 pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
 /// Condition type: the governance in effect differs from the spec.
 pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
-
-/// Rejection reason for a stamp that a later governance change has superseded.
-const STALE_STAMP: &str = "StaleGovernanceStamp";
 
 /// The action to take, from comparing the spec with the governance in effect.
 #[derive(Clone, Debug, PartialEq)]
@@ -54,12 +52,12 @@ pub(super) struct GovernanceResult {
     refused_reviews: Vec<RefusedReview>,
     /// The approvers of the pending change, as verified by the nodes.
     approvers: BTreeSet<Principal>,
-    /// Reason and message if the spec's governance was rejected.
-    pub(super) rejection: Option<(String, String)>,
+    /// Set if the spec's governance was rejected.
+    pub(super) rejection: Option<Cause>,
     /// Fields whose live value was changed outside this object.
     drifted_fields: Option<String>,
-    /// Reason and message if admission could not sign a stamp yet.
-    signing_failure: Option<(&'static str, String)>,
+    /// Set if admission could not sign a stamp yet.
+    signing_failure: Option<Cause>,
 }
 
 /// Submits the spec's governance if it is newly stamped, and relays reviews. Returns `None` if the cluster is
@@ -96,7 +94,7 @@ async fn reconcile_with_client(
         signing_failure: None,
     };
     match relay_spec_and_reviews(cluster, client, context, &mut result).await {
-        Err(Error::Unsigned { reason, message }) => result.signing_failure = Some((reason, message)),
+        Err(Error::Unsigned { reason, message }) => result.signing_failure = Some(Cause::from_code(reason, message)),
         relayed => relayed?,
     }
     Ok(result)
@@ -120,7 +118,7 @@ async fn relay_spec_and_reviews(
         Plan::NoChange => {}
         Plan::Drifted(fields) => result.drifted_fields = Some(fields),
         Plan::NeedsNewerVersion(rejection) => {
-            result.rejection = Some(("NewerClusterVersion".to_owned(), rejection.to_string()))
+            result.rejection = Some(Reason::NewerClusterVersion.with(rejection.to_string()));
         }
         Plan::Submit(mut command) => {
             let cache_key = Digest::of_canonical(&json!([command, result.live]));
@@ -138,8 +136,8 @@ async fn relay_spec_and_reviews(
                 response
             };
             if let CommandResult::Refused(reason, message) = response {
-                let message = with_restamp_hint(cluster, &reason, &message);
-                result.record_rejection(&command, reason, message);
+                let cause = with_restamp_hint(cluster, Cause::from_code(&reason, message));
+                result.record_rejection(&command, cause);
             }
         }
     }
@@ -203,13 +201,13 @@ fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> St
 
 impl GovernanceResult {
     /// Records that the nodes rejected `command`.
-    fn record_rejection(&mut self, command: &GovernCluster, reason: String, message: String) {
+    fn record_rejection(&mut self, command: &GovernCluster, cause: Cause) {
         // A stamp that follows the active one can be stale only because governance was changed elsewhere since.
-        let changed_elsewhere = reason == STALE_STAMP && command.stamp.statement.previous == self.live.governance_stamp;
-        if changed_elsewhere {
+        let follows_active = command.stamp.statement.previous == self.live.governance_stamp;
+        if cause.reason == Reason::StaleGovernanceStamp && follows_active {
             self.drifted_fields = Some(differing_fields(&command.governance, &self.live.governance));
         } else {
-            self.rejection = Some((reason, message));
+            self.rejection = Some(cause);
         }
     }
 
@@ -279,8 +277,8 @@ impl GovernanceResult {
     }
 
     fn pending_or_differs_condition(&self, cluster: &ConfmanCluster) -> Option<ConditionSpec> {
-        if let Some((reason, message)) = &self.signing_failure {
-            return Some(ConditionSpec::new(GOVERNANCE_PENDING, "True", reason, message.clone()));
+        if let Some(cause) = &self.signing_failure {
+            return Some(cause.condition(GOVERNANCE_PENDING, "True"));
         }
         if let Some(pending) = &self.live.pending {
             let message = format!(
@@ -290,12 +288,8 @@ impl GovernanceResult {
                 pending.digest,
                 approve_command(cluster)
             );
-            return Some(ConditionSpec::new(
-                GOVERNANCE_PENDING,
-                "True",
-                "WaitingForReviews",
-                message,
-            ));
+            let cause = Reason::WaitingForReviews.with(message);
+            return Some(cause.condition(GOVERNANCE_PENDING, "True"));
         }
         let fields = self.drifted_fields.as_deref().filter(|fields| !fields.is_empty())?;
         let message = format!(
@@ -303,12 +297,8 @@ impl GovernanceResult {
              the live settings into the spec, or resubmit the spec. {}",
             restamp_hint(cluster)
         );
-        Some(ConditionSpec::new(
-            GOVERNANCE_DIFFERS,
-            "True",
-            "ChangedElsewhere",
-            message,
-        ))
+        let cause = Reason::ChangedElsewhere.with(message);
+        Some(cause.condition(GOVERNANCE_DIFFERS, "True"))
     }
 }
 
@@ -420,18 +410,14 @@ mod tests {
     #[test]
     fn stale_stamp_is_drift_or_rejection_by_predecessor() {
         let differs = "rootAdmins (user:ann in force)";
-        let refused = (STALE_STAMP.to_owned(), "why".to_owned());
+        let refused = Reason::StaleGovernanceStamp.with("why");
         for (active_stamp, drift, rejection) in [
             (None, Some(differs.to_owned()), None),
             (Some(Digest::of(b"later")), None, Some(refused.clone())),
         ] {
             let mut governed = result_with_stamp(active_stamp);
-            let (reason, message) = refused.clone();
-            governed.record_rejection(
-                &first_govern_command(governance_with_admins(&["ann", "amy"])),
-                reason,
-                message,
-            );
+            let command = first_govern_command(governance_with_admins(&["ann", "amy"]));
+            governed.record_rejection(&command, refused.clone());
             assert_eq!((governed.drifted_fields, governed.rejection), (drift, rejection));
         }
     }

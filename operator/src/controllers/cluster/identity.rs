@@ -5,6 +5,7 @@ use confman_crds::ConfmanCluster;
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
 
+use crate::reason::Reason;
 use crate::runtime::conditions::ConditionSpec;
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
@@ -23,16 +24,13 @@ pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus
              second root admin approve it: {}",
             set_preset_command(cluster, "PRESET")
         );
-        return ConditionSpec::new(IDENTITY_RULES, "False", "LegacyRules", message);
+        return Reason::LegacyRules.with(message).condition(IDENTITY_RULES, "False");
     };
     match admins_warning(&live.governance) {
-        Some(warning) => ConditionSpec::new(IDENTITY_RULES, "False", "TooFewAdmins", warning),
-        None => ConditionSpec::new(
-            IDENTITY_RULES,
-            "True",
-            "Enforced",
-            format!("only people approve, by the {preset} preset"),
-        ),
+        Some(warning) => Reason::TooFewAdmins.with(warning).condition(IDENTITY_RULES, "False"),
+        None => Reason::Enforced
+            .with(format!("only people approve, by the {preset} preset"))
+            .condition(IDENTITY_RULES, "True"),
     }
 }
 

@@ -11,6 +11,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
 use crate::node_client::clients::NodeAddress;
+use crate::reason::{Cause, Reason};
 use crate::runtime::context::EventSpec;
 use crate::runtime::service_accounts::TokenIssuer;
 
@@ -312,12 +313,12 @@ pub(crate) enum Step {
 pub(crate) enum ClusterPhase {
     /// The `ConfmanCluster` is being deleted.
     Deleting,
-    /// A user must intervene; holds the condition's reason and message.
-    Stalled(&'static str, String),
-    /// The cluster is being bootstrapped, restored or adopted; holds the condition's reason and message.
-    Forming(&'static str, String),
-    /// The cluster is bootstrapped and converging on the spec; holds the condition's reason and message.
-    Changing(&'static str, String),
+    /// A user must intervene.
+    Stalled(Cause),
+    /// The cluster is being bootstrapped, restored or adopted.
+    Forming(Cause),
+    /// The cluster is bootstrapped and converging on the spec.
+    Changing(Cause),
     /// `spec.paused` is set: status and credentials are kept current, and nothing else is changed.
     Paused,
     /// The cluster is bootstrapped, and no change is pending.
@@ -363,18 +364,15 @@ pub(crate) enum Operation {
 pub(crate) struct PendingChange {
     /// The operations to perform now; empty if the change is waiting.
     pub operations: Vec<Operation>,
-    /// Reason for the `Reconciling` condition.
-    pub reason: &'static str,
-    /// Describes the progress, for the condition's message.
-    pub message: String,
+    /// Describes the progress, for the `Reconciling` condition.
+    pub cause: Cause,
 }
 
 impl PendingChange {
-    pub(crate) fn new(reason: &'static str, operations: Vec<Operation>, message: String) -> Self {
+    pub(crate) fn new(reason: Reason, operations: Vec<Operation>, message: String) -> Self {
         Self {
             operations,
-            reason,
-            message,
+            cause: Cause { reason, message },
         }
     }
 
@@ -390,8 +388,8 @@ pub(crate) struct ExecutionResult {
     pub initialised: bool,
     /// The error from a node command that failed; the next reconcile retries it.
     pub node_error: Option<String>,
-    /// Reason and message if a step cannot succeed until a user intervenes.
-    pub stalled: Option<(&'static str, String)>,
+    /// Set if a step cannot succeed until a user intervenes.
+    pub stalled: Option<Cause>,
     /// Events to publish on the `ConfmanCluster`.
     pub events: Vec<EventSpec>,
 }

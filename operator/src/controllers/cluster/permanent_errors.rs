@@ -1,17 +1,15 @@
-//! Maps reconcile errors that only a user can fix to the reason and message of a `Stalled` condition.
+//! Maps reconcile errors that only a user can fix to the cause of a `Stalled` condition.
 
 use confman_crds::ConfmanCluster;
 
 use crate::error::{Error, NodeClientError, with_causes};
 use crate::names::ClusterNames;
+use crate::reason::{Cause, Reason};
 use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
-/// Returns the reason and message for `error`, or `None` if a retry may resolve it.
-pub(super) fn stall_reason(
-    error: &Error,
-    cluster: &ConfmanCluster,
-    operator_namespace: &str,
-) -> Option<(&'static str, String)> {
+/// Returns the cause for `error`, or `None` if a retry may resolve it.
+pub(super) fn stall_reason(error: &Error, cluster: &ConfmanCluster, operator_namespace: &str) -> Option<Cause> {
+    // `Error::Courier`, a released name, means that no client for the nodes could be built.
     match error {
         Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
             let kube::Error::Api(status) = source.as_ref() else {
@@ -19,8 +17,8 @@ pub(super) fn stall_reason(
             };
             let detail = with_causes(error);
             match status.code {
-                403 => Some(("Forbidden", forbidden_message(&detail, cluster, operator_namespace))),
-                400 | 422 => Some(("Invalid", detail)),
+                403 => Some(Reason::Forbidden.with(forbidden_message(&detail, cluster, operator_namespace))),
+                400 | 422 => Some(Reason::Invalid.with(detail)),
                 _ => None,
             }
         }
@@ -32,7 +30,7 @@ pub(super) fn stall_reason(
                 names.namespace,
                 names.operator_client_secret()
             );
-            Some(("DamagedSecret", message))
+            Some(Reason::DamagedSecret.with(message))
         }
         Error::DamagedSecret { .. } | Error::Certificate(_) => {
             let names = ClusterNames::for_cluster(cluster);
@@ -42,7 +40,7 @@ pub(super) fn stall_reason(
                 names.authority_secret(),
                 names.namespace
             );
-            Some(("DamagedSecret", message))
+            Some(Reason::DamagedSecret.with(message))
         }
         Error::Node { .. } | Error::Unsigned { .. } | Error::Randomness | Error::Incomplete(_) => None,
     }

@@ -21,7 +21,7 @@ use super::model::{
     CLUSTER_ID_ANNOTATION, ClusterPhase, Observed, PendingChange, Plan, PrunableObject, SecretState, Step,
 };
 use crate::names::{ClusterNames, has_recorded_id};
-use crate::runtime::guards::NOT_ENFORCED;
+use crate::reason::{Cause, Reason};
 
 pub(super) fn plan(observed: &Observed) -> Plan {
     let no_steps = |phase| Plan {
@@ -32,7 +32,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         return no_steps(ClusterPhase::Deleting);
     }
     if let Some(other) = other_cluster_secrets_message(observed) {
-        return no_steps(ClusterPhase::Stalled("SecretsOfAnotherCluster", other));
+        return no_steps(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(other)));
     }
     // Certificates and stamp keys expire, so they are renewed even while the cluster is stalled.
     let stamp_keys = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
@@ -47,10 +47,12 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     };
     let initialise = match prepare_bootstrap(observed) {
         Ok(initialise) => initialise,
-        Err(error) => return only_renewals(ClusterPhase::Stalled("InvalidSpec", error)),
+        Err(error) => return only_renewals(ClusterPhase::Stalled(Reason::InvalidSpec.with(error))),
     };
     if !observed.name_conflicts.is_empty() {
-        return only_renewals(ClusterPhase::Stalled("NameTaken", name_conflict_message(observed)));
+        return only_renewals(ClusterPhase::Stalled(
+            Reason::NameTaken.with(name_conflict_message(observed)),
+        ));
     }
     if let Some(phase) = check_ca(observed) {
         let steps = refresh_token_issuer(observed).into_iter().collect();
@@ -155,11 +157,11 @@ fn check_ca(observed: &Observed) -> Option<ClusterPhase> {
     match observed.ca_secret {
         SecretState::Missing => {
             let message = format!("the CA of the cluster is gone; {restore}");
-            Some(ClusterPhase::Stalled("AuthorityMissing", message))
+            Some(ClusterPhase::Stalled(Reason::AuthorityMissing.with(message)))
         }
         SecretState::Current if is_ca_replaced => {
             let message = format!("the CA did not issue the nodes' certificate; {restore}");
-            Some(ClusterPhase::Stalled("AuthorityMismatch", message))
+            Some(ClusterPhase::Stalled(Reason::AuthorityMismatch.with(message)))
         }
         SecretState::Current
         | SecretState::RenewalDue
@@ -204,9 +206,8 @@ fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPh
     if let Some(phase) = recovery::quorum_loss_phase(observed).or_else(|| secrets::key_secrets_phase(observed)) {
         return phase;
     }
-    let messages: Vec<_> = changes.iter().map(|change| change.message.as_str()).collect();
-    match changes.first() {
-        Some(first) => ClusterPhase::Changing(first.reason, messages.join("; ")),
+    match Cause::combine(changes.iter().map(|change| &change.cause)) {
+        Some(cause) => ClusterPhase::Changing(cause),
         None => secrets::deferred_tls_phase(observed).unwrap_or(ClusterPhase::Exists),
     }
 }
@@ -217,19 +218,19 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
     let change = pods::replace_idle_pods(observed).or_else(|| volumes::recreate_unused(observed));
     if let Some(change) = change {
         steps.extend(change.clone().into_steps());
-        return ClusterPhase::Forming(change.reason, change.message);
+        return ClusterPhase::Forming(change.cause);
     }
     if let Some(phase) = adoption_phase(observed) {
         return phase;
     }
     // The first stamp key can be trusted only while the admission policies protect its `ConfigMap`.
     if let Some(Err(why)) = &observed.admission {
-        return ClusterPhase::Forming(NOT_ENFORCED, why.clone());
+        return ClusterPhase::Forming(Reason::AdmissionNotEnforced.with(why.clone()));
     }
     let stamp_key = match &observed.stamp_key {
         Some(Ok(key)) => key,
-        Some(Err(why)) => return ClusterPhase::Forming("StampKeysMissing", why.clone()),
-        None => return ClusterPhase::Forming("StampKeysMissing", "there is no stamp key".to_owned()),
+        Some(Err(why)) => return ClusterPhase::Forming(Reason::StampKeysMissing.with(why.clone())),
+        None => return ClusterPhase::Forming(Reason::StampKeysMissing.with("there is no stamp key")),
     };
     // On a restore, the first node restores its volume and initialises the cluster; the others then join it.
     if observed.cluster.spec.restore_from.is_some() {
@@ -246,10 +247,10 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
             steps.extend(volumes::recreate_volume(observed, 0).map(Step::Change));
         }
         let message = format!("{pod} restores the backup: kubectl -n {namespace} logs {pod} -c restore");
-        return ClusterPhase::Forming("Restoring", message);
+        return ClusterPhase::Forming(Reason::Restoring.with(message));
     }
     if let Some(message) = identity::missing_preset_message(&observed.cluster).filter(|_| observed.is_eks) {
-        return ClusterPhase::Stalled("PresetRequired", message);
+        return ClusterPhase::Stalled(Reason::PresetRequired.with(message));
     }
     let missing = observed.pods_where(|status| status.is_none());
     let Some(token) = observed.bootstrap_token.clone().filter(|_| missing.is_empty()) else {
@@ -260,15 +261,11 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
             missing.join(", ")
         };
         return ClusterPhase::Forming(
-            "NodesStarting",
-            format!("{up} of {all} nodes answer; waiting for {waiting}"),
+            Reason::NodesStarting.with(format!("{up} of {all} nodes answer; waiting for {waiting}")),
         );
     };
     steps.push(Step::Initialise(Box::new(initialise(token, stamp_key.clone()))));
-    ClusterPhase::Forming(
-        "Bootstrapping",
-        "all nodes answer; the cluster is bootstrapped".to_owned(),
-    )
+    ClusterPhase::Forming(Reason::Bootstrapping.with("all nodes answer; the cluster is bootstrapped"))
 }
 
 /// Returns the phase of an adoption whose nodes do not report the cluster yet. If the volumes are empty it stalls,
@@ -280,12 +277,12 @@ fn adoption_phase(observed: &Observed) -> Option<ClusterPhase> {
         let message = format!(
             "the nodes start on the volumes of cluster {id}; one that does not says why: kubectl -n {namespace} logs {cluster}-0"
         );
-        return Some(ClusterPhase::Forming("Adopting", message));
+        return Some(ClusterPhase::Forming(Reason::Adopting.with(message)));
     }
     let message = format!(
         "spec.adoptClusterId: nothing is left of cluster {id} on the volumes. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
     );
-    Some(ClusterPhase::Stalled("NothingToAdopt", message))
+    Some(ClusterPhase::Stalled(Reason::NothingToAdopt.with(message)))
 }
 
 type BootstrapBuilder = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;

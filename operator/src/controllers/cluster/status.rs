@@ -17,6 +17,7 @@ use super::resources::tls;
 use super::{backup, image};
 use crate::error::Error;
 use crate::names::ClusterNames;
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
@@ -29,14 +30,10 @@ const STAMP_KEY_WARNING_MS: i64 = 14 * 24 * 3_600_000;
 const SUMMARY_CONDITIONS: [&str; 3] = ["Ready", "Reconciling", "Stalled"];
 
 /// Returns the previous status, marked `Stalled`, for a reconcile that failed with an error that a user must fix.
-pub(super) fn stalled_status(
-    cluster: &ConfmanCluster,
-    (reason, message): (&str, &str),
-    now: &Time,
-) -> ConfmanClusterStatus {
+pub(super) fn stalled_status(cluster: &ConfmanCluster, cause: &Cause, now: &Time) -> ConfmanClusterStatus {
     let old = cluster.status.clone().unwrap_or_default();
     let generation = cluster.meta().generation;
-    let desired = conditions::stalled(reason, message);
+    let desired = cause.stalled();
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     let others = old.conditions.iter();
     conditions.extend(
@@ -128,80 +125,83 @@ fn desired_conditions(
     observed: &Observed,
     plan: &Plan,
     result: &ExecutionResult,
-    governance_rejection: Option<&(String, String)>,
+    governance_rejection: Option<&Cause>,
 ) -> Vec<ConditionSpec> {
     let mut desired = match (&plan.phase, &result.node_error) {
-        (ClusterPhase::Deleting, _) => conditions::reconciling("Deleting", "the cluster is being deleted"),
-        (ClusterPhase::Stalled(reason, message), _) => conditions::stalled(reason, message),
-        (ClusterPhase::Forming(reason, _), Some(error)) => progress_conditions(observed, reason, error),
-        (ClusterPhase::Changing(reason, message), Some(error)) => {
+        (ClusterPhase::Deleting, _) => Reason::Deleting.with("the cluster is being deleted").reconciling(),
+        (ClusterPhase::Stalled(cause), _) => cause.stalled(),
+        (ClusterPhase::Forming(cause), Some(error)) => progress_conditions(observed, &cause.reason, error),
+        (ClusterPhase::Changing(Cause { reason, message }), Some(error)) => {
             progress_conditions(observed, reason, &format!("{message}: {error}"))
         }
-        (ClusterPhase::Forming(reason, message) | ClusterPhase::Changing(reason, message), None) => {
-            progress_conditions(observed, reason, message)
+        (ClusterPhase::Forming(cause) | ClusterPhase::Changing(cause), None) => {
+            progress_conditions(observed, &cause.reason, &cause.message)
         }
-        (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => {
-            conditions::reconciling("Paused", "spec.paused is true: the cluster is not created yet")
-        }
+        (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => Reason::Paused
+            .with("spec.paused is true: the cluster is not created yet")
+            .reconciling(),
         (ClusterPhase::Exists | ClusterPhase::Paused, _) => match governance_rejection {
-            Some((reason, message)) => conditions::stalled(reason, message),
+            Some(cause) => cause.stalled(),
             None => readiness_conditions(observed),
         },
     };
     // A stall of the whole cluster, such as quorum loss, takes precedence over a stalled step.
-    if let Some((reason, message)) = &result.stalled
+    if let Some(cause) = &result.stalled
         && !matches!(plan.phase, ClusterPhase::Stalled(..))
     {
-        desired = conditions::stalled(reason, message);
+        desired = cause.stalled();
     }
     desired.push(available_condition(observed));
     desired.extend(admission_condition(observed));
     if plan.phase == ClusterPhase::Paused {
         let message =
             "spec.paused is true: members, pods, volumes and other objects of the cluster are left as they are";
-        desired.push(ConditionSpec::new("Paused", "True", "Paused", message));
+        desired.push(Reason::Paused.with(message).condition("Paused", "True"));
     }
     desired
 }
 
 /// Returns `Reconciling` with any pod startup problems appended, or `Stalled` if one of them is permanent.
-fn progress_conditions(observed: &Observed, reason: &str, message: &str) -> Vec<ConditionSpec> {
+fn progress_conditions(observed: &Observed, reason: &Reason, message: &str) -> Vec<ConditionSpec> {
     match obstacles::summarise(observed) {
-        None => conditions::reconciling(reason, message),
-        Some((problems, false)) => conditions::reconciling(reason, format!("{message}; {problems}")),
-        Some((problems, true)) => conditions::stalled("NodesCannotStart", format!("{message}; {problems}")),
+        None => reason.with(message).reconciling(),
+        Some((problems, false)) => reason.with(format!("{message}; {problems}")).reconciling(),
+        Some((problems, true)) => Reason::NodesCannotStart
+            .with(format!("{message}; {problems}"))
+            .stalled(),
     }
 }
 
 fn readiness_conditions(observed: &Observed) -> Vec<ConditionSpec> {
     let not_serving = observed.pods_where(|status| status.is_none_or(|status| status.leader.is_none()));
     if not_serving.is_empty() {
-        conditions::ready("Serving", format!("all {} nodes serve", observed.nodes.len()))
+        Reason::Serving
+            .with(format!("all {} nodes serve", observed.nodes.len()))
+            .ready()
     } else {
-        progress_conditions(
-            observed,
-            "NodesMissing",
-            &format!("waiting for {}", not_serving.join(", ")),
-        )
+        let message = format!("waiting for {}", not_serving.join(", "));
+        progress_conditions(observed, &Reason::NodesMissing, &message)
     }
 }
 
 fn available_condition(observed: &Observed) -> ConditionSpec {
     if has_quorum(&observed.node_statuses) {
-        return ConditionSpec::new("Available", "True", "Quorum", "a quorum of nodes follows one leader");
+        return Reason::Quorum
+            .with("a quorum of nodes follows one leader")
+            .condition("Available", "True");
     }
     let message = "no quorum of nodes follows one leader: nothing can be published; published values that nodes have \
                    can still be read";
-    ConditionSpec::new("Available", "False", "NoQuorum", message)
+    Reason::NoQuorum.with(message).condition("Available", "False")
 }
 
 fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
     Some(match observed.admission.as_ref()? {
         Ok(()) => {
             let message = "admission policies, webhook and CRDs are as installed";
-            ConditionSpec::new("AdmissionEnforced", "True", "AsInstalled", message)
+            Reason::AsInstalled.with(message).condition("AdmissionEnforced", "True")
         }
-        Err(why) => ConditionSpec::new("AdmissionEnforced", "False", "NotAsInstalled", why),
+        Err(why) => Reason::NotAsInstalled.with(why).condition("AdmissionEnforced", "False"),
     })
 }
 
@@ -213,33 +213,24 @@ fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: 
             .conditions
             .iter()
             .find(|condition| condition.type_ == STAMP_KEY_EXPIRES)?;
-        return Some(ConditionSpec::new(
-            STAMP_KEY_EXPIRES,
-            "True",
-            &found.reason,
-            &found.message,
-        ));
+        return Some(Cause::from_code(&found.reason, &found.message).condition(STAMP_KEY_EXPIRES, "True"));
     };
     let remaining_ms = end.as_millis() - now.0.as_millisecond();
     let consequence = "no declaration, request or review made through Kubernetes counts in this cluster";
     let advice = "See why admission makes no new one, in the log of deployment confman-admission";
-    let (reason, message) = if remaining_ms <= 0 {
-        (
-            "Expired",
-            format!(
+    let cause = if remaining_ms <= 0 {
+        Reason::Expired.with(format!(
                 "the last stamp key expired at {end}: {consequence}. Published values can still be read. Two admins of / can add a new \
                  key: POST /api/v1/admin/stamp-keys"
-            ),
-        )
+            ))
     } else if remaining_ms <= STAMP_KEY_WARNING_MS {
-        (
-            "ExpiresSoon",
-            format!("the last stamp key expires at {end}; from then on {consequence}. {advice}"),
-        )
+        Reason::ExpiresSoon.with(format!(
+            "the last stamp key expires at {end}; from then on {consequence}. {advice}"
+        ))
     } else {
         return None;
     };
-    Some(ConditionSpec::new(STAMP_KEY_EXPIRES, "True", reason, message))
+    Some(cause.condition(STAMP_KEY_EXPIRES, "True"))
 }
 
 /// Returns the node ID of the leader in the highest term for which any node reports one.
@@ -309,13 +300,16 @@ mod tests {
     #[test]
     fn cluster_stall_takes_precedence_over_stalled_step() {
         let result = ExecutionResult {
-            stalled: Some(("VolumesCannotGrow", String::new())),
+            stalled: Some(Reason::VolumesCannotGrow.with("")),
             ..ExecutionResult::default()
         };
         for (phase, expected) in [
-            (ClusterPhase::Stalled("QuorumLost", String::new()), "QuorumLost"),
             (
-                ClusterPhase::Changing("VolumesGrow", String::new()),
+                ClusterPhase::Stalled(Reason::QuorumLost.with(String::new())),
+                "QuorumLost",
+            ),
+            (
+                ClusterPhase::Changing(Reason::VolumesGrow.with(String::new())),
                 "VolumesCannotGrow",
             ),
         ] {

@@ -15,9 +15,7 @@ use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
 use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
-
-/// The condition reason and message for a projection that cannot be written.
-pub(in crate::controllers) type ProjectionFailure = (&'static str, String);
+use crate::reason::{Cause, Reason};
 
 /// The write that brings a projected `ConfigMap` up to date.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,12 +37,12 @@ pub(in crate::controllers) fn plan_write(
     name: &str,
     files: &Projection,
     existing: Option<&ConfigMap>,
-) -> Result<ConfigMapWrite, ProjectionFailure> {
+) -> Result<ConfigMapWrite, Cause> {
     if is_reserved_config_map_name(name) {
         let message = format!(
             "ConfigMap {name} has the name of one that a ConfmanCluster makes for itself: choose another configMapName"
         );
-        return Err(("NameTaken", message));
+        return Err(Reason::NameTaken.with(message));
     }
     let revision = files.index.to_string();
     let mut desired = desired_config_map(owner, name, files, existing)?;
@@ -106,17 +104,12 @@ fn desired_config_map(
     name: &str,
     files: &Projection,
     existing: Option<&ConfigMap>,
-) -> Result<ConfigMap, ProjectionFailure> {
+) -> Result<ConfigMap, Cause> {
     let decoded = files.binary_data.iter().map(|(name, text)| {
         let bytes = STANDARD.decode(text);
         bytes.map(|bytes| (name.clone(), ByteString(bytes)))
     });
-    let unreadable = |error| {
-        (
-            "NodeRefused",
-            format!("a file of the projection cannot be read: {error}"),
-        )
-    };
+    let unreadable = |error| Reason::NodeRefused.with(format!("a file of the projection cannot be read: {error}"));
     let binary_data: BTreeMap<_, _> = decoded.collect::<Result<_, _>>().map_err(unreadable)?;
     let mut map = existing.cloned().unwrap_or_default();
     map.metadata.managed_fields = None;
@@ -138,9 +131,9 @@ fn desired_config_map(
 /// Fails unless `owner` may overwrite `existing`. A `ConfigMap` belongs to its controller, else to the
 /// `ConfigNamespace` in its annotation. With neither, it must have been written by the operator and have the projection
 /// label, because the operator also writes `ConfigMap`s that are not projections.
-fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), ProjectionFailure> {
+fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), Cause> {
     let name = existing.name_any();
-    let taken = |message| Err(("NameTaken", message));
+    let taken = |message: String| Err(Reason::NameTaken.with(message));
     let mut owners = existing.owner_references().iter();
     if let Some(controller) = owners.find(|owner| owner.controller == Some(true)) {
         let (kind, owner_name) = (&controller.kind, &controller.name);
@@ -191,7 +184,7 @@ mod tests {
         }
     }
 
-    fn replan(files: &Projection, existing: &ConfigMap) -> Result<ConfigMapWrite, ProjectionFailure> {
+    fn replan(files: &Projection, existing: &ConfigMap) -> Result<ConfigMapWrite, Cause> {
         plan_write(&owner("payments"), "shop", files, Some(existing))
     }
 
@@ -271,14 +264,14 @@ mod tests {
             },
             ..ConfigMap::default()
         };
-        let (reason, message) = replan(&files(7, "blue"), &bare).expect_err("it is not ours");
+        let Cause { reason, message } = replan(&files(7, "blue"), &bare).expect_err("it is not ours");
         assert_eq!(
             (reason, message.contains("somebody else")),
-            ("NameTaken", true),
+            (Reason::NameTaken, true),
             "{message}"
         );
         let others = plan_write(&owner("orders"), "shop", &files(7, "blue"), Some(&projected(7, "blue")));
-        let (_, message) = others.expect_err("it is of another namespace");
+        let Cause { message, .. } = others.expect_err("it is of another namespace");
         assert!(message.contains("projection of ConfigNamespace payments"), "{message}");
         // Removing the annotation does not transfer ownership.
         let mut stripped = managed_by_operator(projected(7, "blue"));
@@ -299,8 +292,9 @@ mod tests {
     #[test]
     fn projection_never_overwrites_cluster_or_operator_config_maps() {
         let refused = |name: &str, present: Option<&ConfigMap>| {
-            let (reason, message) = plan_write(&owner("payments"), name, &files(7, "blue"), present).expect_err(name);
-            assert_eq!(reason, "NameTaken");
+            let Cause { reason, message } =
+                plan_write(&owner("payments"), name, &files(7, "blue"), present).expect_err(name);
+            assert_eq!(reason, Reason::NameTaken);
             message
         };
         let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "name": "demo", "uid": "c",

@@ -6,15 +6,15 @@ use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 
-use super::plan::ProjectionFailure;
 use crate::error::Error;
+use crate::reason::{Cause, Reason};
 
 /// Fetches the files. The inner error is a permanent failure to report in the status; the outer one is retried.
 pub(in crate::controllers) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,
     client: &OperatorClient,
-) -> Result<Result<Projection, ProjectionFailure>, Error> {
+) -> Result<Result<Projection, Cause>, Error> {
     let Ok(namespace) = translate::namespace_path(&object.spec) else {
         return Err(Error::Incomplete("valid path"));
     };
@@ -38,19 +38,18 @@ pub(in crate::controllers) async fn fetch_files(
     }
 }
 
-/// Converts a node's permanent error into a condition reason and message. Returns a transient one as `Err`, to be
-/// retried.
-pub(in crate::controllers) fn classify_error(name: &str, error: ClientError) -> Result<ProjectionFailure, Error> {
+/// Converts a node's permanent error into a cause. Returns a transient one as `Err`, to be retried.
+pub(in crate::controllers) fn classify_error(name: &str, error: ClientError) -> Result<Cause, Error> {
     let Some(problem) = error.problem().filter(|_| !error.is_transient()) else {
         return Err(Error::node("read the published values")(error));
     };
     let reason = match problem.kind() {
-        Some(ProblemType::TooLarge) => "TooLarge",
-        Some(ProblemType::NotAcceptable) => "NotRenderable",
-        Some(ProblemType::Forbidden) => "GovernancePending",
-        Some(_) | None => "NodeRefused",
+        Some(ProblemType::TooLarge) => Reason::TooLarge,
+        Some(ProblemType::NotAcceptable) => Reason::NotRenderable,
+        Some(ProblemType::Forbidden) => Reason::GovernancePending,
+        Some(_) | None => Reason::NodeRefused,
     };
     let limit = problem.limit.as_ref().map(|limit| format!(" (limit: {limit})"));
     let (detail, limit) = (&problem.detail, limit.unwrap_or_default());
-    Ok((reason, format!("ConfigMap {name} stays as it is: {detail}{limit}")))
+    Ok(reason.with(format!("ConfigMap {name} stays as it is: {detail}{limit}")))
 }

@@ -4,11 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_api::ids::ConfigKey;
+use confman_api::internal::RequestState;
 use confman_api::projection::CompareResponse;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
+use crate::reason::{Cause, Reason};
+use crate::request_state;
 use crate::runtime::caches::request_summary::RequestSummary;
 
 /// The input of the planner: a `ConfigSet`, its requests, and the comparison with the live values.
@@ -25,8 +28,8 @@ pub(super) struct Observed {
     pub(super) previous: Option<PublishRequest>,
     /// The cached requests of all earlier edits, newest first.
     pub(super) earlier: Vec<Arc<RequestSummary>>,
-    /// Which listed or previously published keys differ from the spec, or the reason and message why that is unknown.
-    pub(super) live: Result<CompareResponse, (&'static str, String)>,
+    /// Which listed or previously published keys differ from the spec, or why that is unknown.
+    pub(super) live: Result<CompareResponse, Cause>,
     /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
     pub(super) claimed: BTreeMap<String, String>,
     pub(super) now: jiff::Timestamp,
@@ -43,10 +46,10 @@ impl Observed {
 /// The state of a `ConfigSet`'s latest edit.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum EditState {
-    /// Waiting for another object; holds the condition's reason and message.
-    Wait(&'static str, String),
-    /// A user must change this object; holds the condition's reason and message.
-    Stall(&'static str, String),
+    /// Waiting for another object.
+    Wait(Cause),
+    /// A user must change this object.
+    Stall(Cause),
     /// The live values equal the spec.
     Live,
     /// The edit was published, and these keys have changed since.
@@ -78,22 +81,29 @@ pub(super) struct Plan {
     pub(super) delete: Vec<RequestRef>,
 }
 
-/// Returns `status.state` of `request`, or `""` until the cluster has accepted it.
-pub(super) fn request_state(request: &PublishRequest) -> &str {
-    let status = request.status.as_ref();
-    status.and_then(|status| status.state.as_deref()).unwrap_or_default()
+/// Returns `status.state` of `request` as stored, or `None` until the cluster has accepted it.
+pub(super) fn stored_state(request: &PublishRequest) -> Option<&str> {
+    let state = request.status.as_ref()?.state.as_deref();
+    state.filter(|state| !state.is_empty())
 }
 
-/// Whether `request` is in a terminal state.
+pub(super) fn is_published(request: &PublishRequest) -> bool {
+    request_state::is_published(stored_state(request))
+}
+
+/// Whether `request` is in a terminal state. An unknown state counts as one, so that the request is not withdrawn.
 pub(super) fn is_final(request: &PublishRequest) -> bool {
-    !matches!(request_state(request), "" | "PendingReview" | "Approved")
+    let stored = stored_state(request);
+    stored.is_some() && request_state::parse(stored).is_none_or(RequestState::is_final)
 }
 
 /// Returns the keys that a published request changed.
 pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     match request.status.as_ref().and_then(|status| status.base_versions.as_ref()) {
         Some(changed) => changed.keys().cloned().collect(),
-        None if find_condition(request, "Ready").is_some_and(|ready| ready.reason == "AlreadyPublished") => Vec::new(),
+        None if find_condition(request, "Ready").is_some_and(|ready| ready.reason == Reason::AlreadyPublished) => {
+            Vec::new()
+        }
         None => request.spec.keys().map(str::to_owned).collect(),
     }
 }

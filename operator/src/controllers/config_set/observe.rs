@@ -11,10 +11,11 @@ use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Observed, changed_keys, request_state};
+use super::model::{Observed, changed_keys, is_published};
 use crate::error::{Error, with_causes};
+use crate::reason::{Cause, Reason};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
-use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
+use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
 
 /// Returns `None` if the set is deleted or terminating. The client is `None` if the cluster cannot be reached yet.
@@ -51,7 +52,7 @@ pub(super) async fn observe(
     let live = match (&connection, &desired) {
         (Ok(connection), Ok(desired)) => compare_live_values(&set, previous.as_ref(), desired, connection).await?,
         (Err(cause), _) => Err(cause.clone()),
-        (Ok(_), Err(error)) => Err(("InvalidSpec", error.to_string())),
+        (Ok(_), Err(error)) => Err(Reason::InvalidSpec.with(error.to_string())),
     };
     let mut claimed = BTreeMap::new();
     let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
@@ -94,12 +95,10 @@ async fn compare_live_values(
     previous: Option<&PublishRequest>,
     desired: &BTreeMap<ConfigKey, ConfigValue>,
     connection: &ClusterConnection,
-) -> Result<Result<CompareResponse, (&'static str, String)>, Error> {
+) -> Result<Result<CompareResponse, Cause>, Error> {
     let published = set.status.iter().flat_map(|status| &status.published_keys);
     let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
-    let unrecorded = previous
-        .filter(|request| request_state(request) == "Published")
-        .map(changed_keys);
+    let unrecorded = previous.filter(|request| is_published(request)).map(changed_keys);
     let unlisted = published
         .chain(deletes)
         .chain(unrecorded.iter().flatten())
@@ -112,7 +111,7 @@ async fn compare_live_values(
     };
     match connection.client.compare(&body).await {
         Ok(compared) => Ok(Ok(compared)),
-        Err(error) if error.is_transient() => Ok(Err((CLUSTER_UNAVAILABLE, with_causes(&error)))),
+        Err(error) if error.is_transient() => Ok(Err(Reason::ClusterUnavailable.with(with_causes(&error)))),
         Err(error) => Err(Error::node("compare with the live values")(error)),
     }
 }

@@ -3,7 +3,8 @@
 use confman_api::projection::CompareResponse;
 use kube::ResourceExt;
 
-use super::model::{EditState, Observed, Plan, RequestRef, is_final, request_state};
+use super::model::{EditState, Observed, Plan, RequestRef, is_final, is_published, stored_state};
+use crate::reason::Reason;
 
 /// How many finished requests of earlier edits are kept, in addition to undoable ones. The audit log keeps them all.
 const REQUEST_HISTORY_LIMIT: usize = 3;
@@ -43,15 +44,15 @@ fn request_ref(request: &impl ResourceExt) -> RequestRef {
 fn edit_state(observed: &Observed) -> EditState {
     let set = &observed.set;
     let (keys, live) = match (&observed.keys, &observed.live) {
-        (Err(error), _) => return EditState::Stall("InvalidSpec", error.to_string()),
-        (Ok(_), Err((reason, message))) => return EditState::Wait(reason, message.clone()),
+        (Err(error), _) => return EditState::Stall(Reason::InvalidSpec.with(error.to_string())),
+        (Ok(_), Err(cause)) => return EditState::Wait(cause.clone()),
         (Ok(keys), Ok(live)) => (keys, live),
     };
     let differing = differing_keys(observed, live);
     let Some(desired) = &observed.desired_request else {
         return if !keys.is_empty() {
             let message = "admission did not see who wrote these values; check that it runs, then resubmit";
-            EditState::Stall("NotStamped", message.to_owned())
+            EditState::Stall(Reason::NotStamped.with(message))
         } else if differing.is_empty() {
             EditState::Live
         } else {
@@ -60,8 +61,7 @@ fn edit_state(observed: &Observed) -> EditState {
     };
     let status = set.status.clone().unwrap_or_default();
     let nonce = set.spec.edit.as_ref().map(|edit| &edit.requested_by.nonce);
-    let was_live =
-        status.published_edit.as_ref() == nonce || observed.current.as_ref().map(request_state) == Some("Published");
+    let was_live = status.published_edit.as_ref() == nonce || observed.current.as_ref().is_some_and(is_published);
     let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
     let claimed: Vec<_> = deletes
         .filter(|key| observed.claimed.contains_key(*key))
@@ -69,10 +69,7 @@ fn edit_state(observed: &Observed) -> EditState {
         .collect();
     // Require that a node accepted the request, which checks the editor's role. Otherwise `Ready` would confirm a
     // guessed value.
-    let was_accepted = observed
-        .current
-        .as_ref()
-        .is_some_and(|current| !request_state(current).is_empty())
+    let was_accepted = observed.current.as_ref().and_then(stored_state).is_some()
         || (status.request == desired.metadata.name && status.request_state.is_some());
     if differing.is_empty() && (was_live || was_accepted) {
         EditState::Live

@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use confman_api::ids::ConfigKey;
+use confman_api::internal::RequestState;
 use confman_crds::{ConfigSetStatus, PublishRequest};
-use confman_translate::terms::UNDONE;
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
-use super::model::{EditState, Observed, Plan, changed_keys, find_condition, request_state};
+use super::model::{EditState, Observed, Plan, changed_keys, find_condition, is_published, stored_state};
+use crate::reason::{Cause, Reason};
+use crate::request_state;
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::EventSpec;
 
@@ -27,11 +29,7 @@ pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<St
         let has_request = *edit_state == EditState::NeedsRequest || observed.current.is_some() || old.request == name;
         next.request = name.filter(|_| has_request);
         let last_state = old.request_state.clone().filter(|_| old.request == next.request);
-        let current = observed
-            .current
-            .as_ref()
-            .map(request_state)
-            .filter(|state| !state.is_empty());
+        let current = observed.current.as_ref().and_then(stored_state);
         next.request_state = current.map(str::to_owned).or(last_state);
         let request_status = observed.current.as_ref().and_then(|current| current.status.as_ref());
         next.warnings = request_status.map(|status| status.warnings.clone()).unwrap_or_default();
@@ -68,10 +66,10 @@ fn published_keys(observed: &Observed, old: &ConfigSetStatus, found: Vec<String>
     let mut keys: BTreeSet<String> = old.published_keys.iter().filter(stays).cloned().collect();
     // Count each request only once, so that a key that was deleted since does not reappear.
     let is_recorded = |request: &PublishRequest| {
-        old.request == request.metadata.name && old.request_state.as_deref() == Some("Published")
+        old.request == request.metadata.name && request_state::is_published(old.request_state.as_deref())
     };
     let requests = observed.previous.iter().chain(&observed.current);
-    for request in requests.filter(|request| request_state(request) == "Published" && !is_recorded(request)) {
+    for request in requests.filter(|request| is_published(request) && !is_recorded(request)) {
         keys.extend(changed_keys(request));
     }
     keys.extend(found);
@@ -82,83 +80,90 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
     let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
     let resubmit = format!("edit the values, or run: kubectl confman -n {namespace} resubmit {name}");
     let request = status.request.as_deref().unwrap_or_default();
-    let submitting = || conditions::reconciling("Submitting", format!("request {request} is being submitted"));
+    let submitting = || {
+        Reason::Submitting
+            .with(format!("request {request} is being submitted"))
+            .reconciling()
+    };
     match (edit_state, &observed.current) {
-        (EditState::Wait(reason, message), _) => conditions::reconciling(reason, message),
-        (EditState::Stall(reason, message), _) => conditions::stalled(reason, message),
-        (EditState::Live, _) => conditions::ready("Published", "the live values equal the spec"),
+        (EditState::Wait(cause), _) => cause.reconciling(),
+        (EditState::Stall(cause), _) => cause.stalled(),
+        (EditState::Live, _) => Reason::Published.with("the live values equal the spec").ready(),
         (EditState::PruneConflict(keys), _) => {
             let keys = format_key_list(keys.iter().cloned());
             let message = format!(
                 "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit}"
             );
-            conditions::stalled("PrunesClaimedKey", message)
+            Reason::PrunesClaimedKey.with(message).stalled()
         }
         (EditState::Drifted(keys), Some(current))
-            if let Some(undone) = find_condition(current, "Stalled").filter(|stalled| stalled.reason == UNDONE) =>
+            if let Some(undone) =
+                find_condition(current, "Stalled").filter(|stalled| stalled.reason == Reason::Undone) =>
         {
             let message = format!(
                 "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit}",
                 truncate(&undone.message, MAX_UNDO_BYTES),
                 format_key_list(keys.iter().cloned())
             );
-            drifted_conditions(UNDONE, message)
+            drifted_conditions(&Reason::Undone.with(message))
         }
         (EditState::Drifted(keys), _) if !keys.iter().any(|key| observed.has_key(key)) => {
             let message = format!(
                 "still live, but not in the spec: {}. To prune, {resubmit}",
                 format_key_list(keys.iter().cloned())
             );
-            conditions::stalled("NotPruned", message)
+            Reason::NotPruned.with(message).stalled()
         }
         (EditState::Drifted(keys), _) => {
             let message = format!(
                 "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit}",
                 format_key_list(keys.iter().cloned())
             );
-            drifted_conditions("ChangedElsewhere", message)
+            drifted_conditions(&Reason::ChangedElsewhere.with(message))
         }
         (EditState::NeedsRequest, _) | (EditState::Requested, None) => submitting(),
         (EditState::RequestDeleted, _) => {
-            let last = status.request_state.as_deref();
-            let reason = last.filter(|last| ["Rejected", "Superseded"].contains(last));
+            let reason = match request_state::parse(status.request_state.as_deref()) {
+                Some(RequestState::Rejected) => Reason::Rejected,
+                Some(RequestState::Superseded) => Reason::Superseded,
+                Some(_) | None => Reason::Withdrawn,
+            };
             let message = format!("request {request} is gone and was not published; {resubmit}");
-            conditions::stalled(reason.unwrap_or("Withdrawn"), message)
+            reason.with(message).stalled()
         }
         (EditState::Requested, Some(current)) => request_conditions(current, &resubmit).unwrap_or_else(submitting),
     }
 }
 
-fn drifted_conditions(cause: &str, message: String) -> Vec<ConditionSpec> {
-    let mut desired = conditions::stalled("Drifted", &message);
-    desired.push(ConditionSpec::new("Drifted", "True", cause, message));
+fn drifted_conditions(cause: &Cause) -> Vec<ConditionSpec> {
+    let mut desired = Reason::Drifted.with(&cause.message).stalled();
+    desired.push(cause.condition("Drifted", "True"));
     desired
 }
 
 fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<ConditionSpec>> {
     let about = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
     let approved = find_condition(request, "Approved");
-    let outdated = approved.filter(|approved| approved.reason == "Outdated");
+    let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
         let violations = request.status.iter().flat_map(|status| &status.violations);
         let violations: Vec<_> = violations.map(|it| format!("{}: {}", it.pointer, it.message)).collect();
         let message = [format!("{}. To try again, {resubmit}", about(stalled))]
             .into_iter()
             .chain(violations);
-        return Some(conditions::stalled(
-            &stalled.reason,
-            message.collect::<Vec<_>>().join("; "),
-        ));
+        let message = message.collect::<Vec<_>>().join("; ");
+        return Some(Cause::from_code(&stalled.reason, message).stalled());
     }
     let Some(approved) = approved else {
         return find_condition(request, "Reconciling")
-            .map(|reconciling| conditions::reconciling(&reconciling.reason, about(reconciling)));
+            .map(|reconciling| Cause::from_code(&reconciling.reason, about(reconciling)).reconciling());
     };
     // Waiting for approval is deliberately not reported as `Reconciling`.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
+    let cause = Cause::from_code(&approved.reason, about(approved));
     Some(vec![
-        ConditionSpec::new("Ready", "False", &approved.reason, about(approved)),
-        ConditionSpec::new("Approved", status, &approved.reason, about(approved)),
+        cause.condition("Ready", "False"),
+        cause.condition("Approved", status),
     ])
 }
 
@@ -167,7 +172,7 @@ fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     let shared = keys.filter_map(|key| Some(format!("{key} (in {})", observed.claimed.get(key.as_str())?)));
     let shared = Some(format_key_list(shared)).filter(|shared| !shared.is_empty())?;
     let message = format!("other ConfigSets list these keys too: {shared}. Remove each from all but one");
-    Some(ConditionSpec::new("Conflict", "True", "KeyClaimedTwice", message))
+    Some(Reason::KeyClaimedTwice.with(message).condition("Conflict", "True"))
 }
 
 fn format_key_list(mut keys: impl Iterator<Item = String>) -> String {
@@ -185,7 +190,7 @@ pub(super) fn status_event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus)
         !before.any(|before| before.type_ == found.type_ && before.reason == found.reason)
     };
     let changed = |type_: &str| new.conditions.iter().filter(is_new).find(|found| found.type_ == type_);
-    let undone = changed("Drifted").filter(|drifted| drifted.reason == UNDONE);
+    let undone = changed("Drifted").filter(|drifted| drifted.reason == Reason::Undone);
     let reported = changed("Conflict").or(undone).or_else(|| changed("Ready"))?;
     Some(EventSpec {
         is_warning: reported.type_ == "Conflict" || conditions::is_true(&new.conditions, "Stalled"),

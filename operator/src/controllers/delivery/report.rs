@@ -5,10 +5,11 @@ use confman_crds::{
     WorkloadStatus,
 };
 
+use crate::reason::Reason;
 use crate::rollout_phase::{
     describe_workload, is_baking, last_good_revision, rollout_blockers, rollout_failures, watch_blockers,
 };
-use crate::runtime::conditions::{ConditionSpec, DeliveryReason as Reason};
+use crate::runtime::conditions::{ConditionSpec, DeliveryReason};
 
 const UNPROJECTED_MESSAGE: &str = "no projected value changed, so nothing was restarted";
 const WITHHELD_MESSAGE: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
@@ -19,13 +20,13 @@ const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 /// The delivery state of a change: the `Delivered` condition's reason and message, and the state of each workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DeliveryReport {
-    pub(crate) reason: Reason,
+    pub(crate) reason: DeliveryReason,
     pub(crate) message: String,
     pub(crate) workloads: Vec<Delivery>,
 }
 
 impl DeliveryReport {
-    pub(super) fn new(reason: Reason, message: impl Into<String>) -> Self {
+    pub(super) fn new(reason: DeliveryReason, message: impl Into<String>) -> Self {
         Self {
             reason,
             message: message.into(),
@@ -35,7 +36,8 @@ impl DeliveryReport {
 
     pub(crate) fn condition(&self) -> ConditionSpec {
         let status = if self.reason.is_delivered() { "True" } else { "False" };
-        ConditionSpec::new(DELIVERED, status, self.reason.into(), &self.message)
+        let cause = Reason::from(self.reason).with(&self.message);
+        cause.condition(DELIVERED, status)
     }
 }
 
@@ -86,7 +88,9 @@ fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) ->
         findings.add_watch(watch, change);
     }
     let reason = findings.all.iter().map(|(reason, _)| *reason).max()?;
-    let is_reported = |found: Reason| found == reason || (found == Reason::Delivered && reason != Reason::Replaced);
+    let is_reported = |found: DeliveryReason| {
+        found == reason || (found == DeliveryReason::Delivered && reason != DeliveryReason::Replaced)
+    };
     // List the worst findings first, then the workloads that the change has reached.
     findings.all.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
     let reported = findings.all.iter().filter(|(found, _)| is_reported(*found));
@@ -102,19 +106,19 @@ fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) ->
 /// Collects a reason and message for each rollout, stage and workload; the worst reason becomes the condition's.
 #[derive(Default)]
 struct Findings {
-    all: Vec<(Reason, String)>,
+    all: Vec<(DeliveryReason, String)>,
     workloads: Vec<Delivery>,
 }
 
 impl Findings {
-    fn add(&mut self, reason: Reason, prefix: &str, items: impl IntoIterator<Item = String>) {
+    fn add(&mut self, reason: DeliveryReason, prefix: &str, items: impl IntoIterator<Item = String>) {
         let items: Vec<_> = items.into_iter().collect();
         if !items.is_empty() {
             self.all.push((reason, format!("{prefix}{}", items.join("; "))));
         }
     }
 
-    fn add_message(&mut self, reason: Reason, message: &str) {
+    fn add_message(&mut self, reason: DeliveryReason, message: &str) {
         self.all.push((reason, message.to_owned()));
     }
 
@@ -122,13 +126,13 @@ impl Findings {
         let is_among = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
         let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout));
         if is_among(&rollout.withheld) {
-            return self.add_message(Reason::NotProjected, WITHHELD_MESSAGE);
+            return self.add_message(DeliveryReason::NotProjected, WITHHELD_MESSAGE);
         }
         if change.is_some_and(|change| change.is_replaced(&rollout.replaced, is_finished)) {
-            return self.add_message(Reason::Replaced, REPLACED_MESSAGE);
+            return self.add_message(DeliveryReason::Replaced, REPLACED_MESSAGE);
         }
         if is_finished && is_among(&rollout.unprojected) {
-            return self.add_message(Reason::Delivered, UNPROJECTED_MESSAGE);
+            return self.add_message(DeliveryReason::Delivered, UNPROJECTED_MESSAGE);
         }
         let is_queued = change.is_some_and(|change| rollout.revision < change.revision);
         let mut stage_workloads = Vec::new();
@@ -141,29 +145,29 @@ impl Findings {
             stage_workloads.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
         }
         if !is_finished {
-            self.add(Reason::RolloutBlocked, "", rollout.blocked.clone());
+            self.add(DeliveryReason::RolloutBlocked, "", rollout.blocked.clone());
         }
         if !is_finished && !is_queued {
-            self.add(Reason::RolloutFailed, "", rollout_failures(rollout));
-            self.add(Reason::RolloutBlocked, "", rollout_blockers(rollout));
+            self.add(DeliveryReason::RolloutFailed, "", rollout_failures(rollout));
+            self.add(DeliveryReason::RolloutBlocked, "", rollout_blockers(rollout));
         }
         if is_among(&rollout.partly_withheld) {
-            self.add_message(Reason::PartlyProjected, PARTLY_WITHHELD_MESSAGE);
+            self.add_message(DeliveryReason::PartlyProjected, PARTLY_WITHHELD_MESSAGE);
         }
         // The stages describe only the newest rollout.
         if change.is_none() || is_among(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
             self.add(
-                Reason::Untested,
+                DeliveryReason::Untested,
                 "",
                 untested.map(|stage| format!("stage {} ran no pod", stage.name)),
             );
             self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads));
         }
         let monitoring_reason = if is_baking(rollout) {
-            Reason::Baking
+            DeliveryReason::Baking
         } else {
-            Reason::Soaking
+            DeliveryReason::Soaking
         };
         self.add_workloads(stage_workloads, monitoring_reason);
     }
@@ -175,7 +179,7 @@ impl Findings {
         let revision = change.map_or(watch.revision, |change| change.revision);
         let is_finished = revision <= watch.delivered_revision;
         if change.is_some_and(|change| change.is_replaced(&watch.replaced, is_finished)) {
-            return self.add_message(Reason::Replaced, REPLACED_MESSAGE);
+            return self.add_message(DeliveryReason::Replaced, REPLACED_MESSAGE);
         }
         let is_current = change.is_none() || (!is_finished && revision <= watch.revision);
         let workloads = watch.workloads.iter().map(|workload| match (is_current, is_finished) {
@@ -183,21 +187,26 @@ impl Findings {
             (false, true) => as_delivered(workload),
             (false, false) => as_waiting(workload),
         });
-        self.add_workloads(workloads.map(|workload| ("watch", workload)).collect(), Reason::Baking);
+        self.add_workloads(
+            workloads.map(|workload| ("watch", workload)).collect(),
+            DeliveryReason::Baking,
+        );
         if is_current {
-            self.add(Reason::RolloutFailed, "", watch.failure.clone());
-            self.add(Reason::RolloutBlocked, "", watch_blockers(watch));
+            self.add(DeliveryReason::RolloutFailed, "", watch.failure.clone());
+            self.add(DeliveryReason::RolloutBlocked, "", watch_blockers(watch));
         }
         if change.is_none() || revision == watch.delivered_revision {
             self.add_crash_loops(&watch.workloads);
         }
         if !watch.workloads.is_empty() && watch.workloads.iter().all(|workload| workload.desired == 0) {
-            self.add_message(Reason::Untested, "no watched workload has a pod");
+            self.add_message(DeliveryReason::Untested, "no watched workload has a pod");
         }
         match (is_finished, is_current) {
-            (true, _) if watch.workloads.is_empty() => self.add_message(Reason::Delivered, "no check has failed"),
-            (false, true) => self.add_message(Reason::Baking, "watching until the bake ends"),
-            (false, false) => self.add_message(Reason::Queued, "waiting for its turn"),
+            (true, _) if watch.workloads.is_empty() => {
+                self.add_message(DeliveryReason::Delivered, "no check has failed");
+            }
+            (false, true) => self.add_message(DeliveryReason::Baking, "watching until the bake ends"),
+            (false, false) => self.add_message(DeliveryReason::Queued, "waiting for its turn"),
             (true, _) => {}
         }
     }
@@ -208,28 +217,28 @@ impl Findings {
             Some(format!("{:?} {}: {crash}", it.kind, it.name))
         });
         self.add(
-            Reason::CrashLooping,
+            DeliveryReason::CrashLooping,
             "no change is being rolled out, so nothing is undone: ",
             crashes,
         );
     }
 
     /// `monitoring_reason` is the reason to report while pods run the change and are still monitored.
-    fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, monitoring_reason: Reason) {
+    fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, monitoring_reason: DeliveryReason) {
         let in_state = |state| {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
             found.map(|(_, workload)| describe_workload(workload))
         };
-        let (unready, waiting_for, watching) = if monitoring_reason == Reason::Baking {
+        let (unready, waiting_for, watching) = if monitoring_reason == DeliveryReason::Baking {
             (monitoring_reason, "waiting for ", "baking in ")
         } else {
-            (Reason::RollingOut, "restarting ", "soaking in ")
+            (DeliveryReason::RollingOut, "restarting ", "soaking in ")
         };
         self.add(unready, waiting_for, in_state(State::RollingOut));
         self.add(monitoring_reason, watching, in_state(State::Soaking));
-        self.add(Reason::Delivered, "delivered to ", in_state(State::Delivered));
+        self.add(DeliveryReason::Delivered, "delivered to ", in_state(State::Delivered));
         if in_state(State::Waiting).next().is_some() {
-            self.add_message(Reason::Queued, "waiting for its turn");
+            self.add_message(DeliveryReason::Queued, "waiting for its turn");
         }
         self.workloads
             .extend(workloads.into_iter().map(|(stage, workload)| Delivery {

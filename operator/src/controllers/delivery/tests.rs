@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use strum::VariantArray as _;
 
 use super::*;
+use crate::reason::Reason;
 
 const TIME: &str = "2026-01-01T00:00:00Z";
 
@@ -40,7 +41,7 @@ fn report(revision: i64, origin: ValueOrigin, status: &ConfigNamespaceStatus) ->
     request_report(Some(PublishedChange { revision, origin }), "shop", status, None)
 }
 
-fn reason(revision: i64, mut status: ConfigNamespaceStatus, edit: fn(&mut RolloutStatus)) -> Reason {
+fn reason(revision: i64, mut status: ConfigNamespaceStatus, edit: fn(&mut RolloutStatus)) -> DeliveryReason {
     edit(&mut status.rollouts[0]);
     report(revision, ValueOrigin::Own, &status).expect("a report").reason
 }
@@ -103,35 +104,44 @@ fn only_failure_of_own_projection_blocks_change() {
             ..status_in_canary("Soaking", None)
         }
     };
-    assert_eq!(reason(7, projected("NameTaken"), |_| ()), Reason::Soaking);
-    assert_eq!(reason(7, projected("Forbidden"), |_| ()), Reason::RolloutBlocked);
+    assert_eq!(reason(7, projected("NameTaken"), |_| ()), DeliveryReason::Soaking);
+    assert_eq!(
+        reason(7, projected("Forbidden"), |_| ()),
+        DeliveryReason::RolloutBlocked
+    );
     let too_large = |rollout: &mut RolloutStatus| rollout.blocked = Some("over 1 MiB".to_owned());
-    assert_eq!(reason(9, projected("TooLarge"), too_large), Reason::RolloutBlocked);
-    assert_eq!(reason(5, projected("TooLarge"), too_large), Reason::Delivered);
+    assert_eq!(
+        reason(9, projected("TooLarge"), too_large),
+        DeliveryReason::RolloutBlocked
+    );
+    assert_eq!(reason(5, projected("TooLarge"), too_large), DeliveryReason::Delivered);
 }
 
 #[test]
 fn change_never_given_to_pods_is_not_reported_running() {
     assert_eq!(
         reason(6, status_rolled_out(), |it| it.replaced = vec![6]),
-        Reason::Replaced
+        DeliveryReason::Replaced
     );
     assert_eq!(
         reason(6, status_rolled_out(), |it| it.withheld = vec![6]),
-        Reason::NotProjected
+        DeliveryReason::NotProjected
     );
     let with_secret = |it: &mut RolloutStatus| it.partly_withheld = vec![7];
-    assert_eq!(reason(7, status_rolled_out(), with_secret), Reason::PartlyProjected);
+    assert_eq!(
+        reason(7, status_rolled_out(), with_secret),
+        DeliveryReason::PartlyProjected
+    );
     assert_eq!(
         reason(7, status_in_canary("Soaking", None), with_secret),
-        Reason::Soaking
+        DeliveryReason::Soaking
     );
     let mut status = status_rolled_out();
     status.rollouts[0].unprojected = vec![6];
     let unprojected = report(6, ValueOrigin::Own, &status).expect("a report");
     assert_eq!(
         (unprojected.reason, unprojected.workloads),
-        (Reason::Delivered, Vec::new())
+        (DeliveryReason::Delivered, Vec::new())
     );
 }
 
@@ -140,11 +150,11 @@ fn retry_is_replaced_along_with_original_change() {
     let mut status = status_rolled_out();
     status.rollouts[0].replaced = vec![6];
     for (revision, origin, expected) in [
-        (6, ValueOrigin::EarlierAndReplaced, Reason::Replaced),
-        (i64::MAX, ValueOrigin::EarlierAndReplaced, Reason::Replaced),
-        (6, ValueOrigin::Earlier, Reason::Delivered),
-        (5, ValueOrigin::EarlierAndReplaced, Reason::Delivered),
-        (3, ValueOrigin::Earlier, Reason::Delivered),
+        (6, ValueOrigin::EarlierAndReplaced, DeliveryReason::Replaced),
+        (i64::MAX, ValueOrigin::EarlierAndReplaced, DeliveryReason::Replaced),
+        (6, ValueOrigin::Earlier, DeliveryReason::Delivered),
+        (5, ValueOrigin::EarlierAndReplaced, DeliveryReason::Delivered),
+        (3, ValueOrigin::Earlier, DeliveryReason::Delivered),
     ] {
         let reason = report(revision, origin, &status).map(|report| report.reason);
         assert_eq!(reason, Some(expected), "{revision} {origin:?}");
@@ -161,9 +171,9 @@ fn crash_loop_after_bake_suspends_delivered() {
     };
     let mut stored = None;
     for (status, expected) in [
-        (&healthy, Reason::Delivered),
-        (&crashing, Reason::CrashLooping),
-        (&healthy, Reason::Delivered),
+        (&healthy, DeliveryReason::Delivered),
+        (&crashing, DeliveryReason::CrashLooping),
+        (&healthy, DeliveryReason::Delivered),
     ] {
         stored = request_report(Some(change), "shop", status, stored);
         assert_eq!(stored.as_ref().map(|report| report.reason), Some(expected));
@@ -185,10 +195,10 @@ fn config_set_with_waiting_edit_is_not_delivered() {
 #[test]
 fn committed_gitops_rollout_conditions_snapshot_is_current() {
     let at = Time(jiff::Timestamp::UNIX_EPOCH);
-    let conditions_of = |reason: Reason| -> (&str, Value) {
+    let conditions_of = |reason: DeliveryReason| -> (&str, Value) {
         let mut status = ConfigSetStatus {
             observed_generation: Some(1),
-            conditions: conditions::merge(&[], &conditions::ready("Published", "it is live"), Some(1), &at),
+            conditions: conditions::merge(&[], &Reason::Published.with("it is live").ready(), Some(1), &at),
             ..ConfigSetStatus::default()
         };
         apply_report(
@@ -205,7 +215,9 @@ fn committed_gitops_rollout_conditions_snapshot_is_current() {
         }
         (reason.into(), json!(status.conditions))
     };
-    let reasons = Reason::VARIANTS.iter().filter(|reason| **reason != Reason::Undone);
+    let reasons = DeliveryReason::VARIANTS
+        .iter()
+        .filter(|reason| **reason != DeliveryReason::Undone);
     let all: BTreeMap<_, _> = reasons.copied().map(conditions_of).collect();
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {

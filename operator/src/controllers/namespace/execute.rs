@@ -6,8 +6,8 @@ use confman_crds::{ConfigNamespaceSpec, Workflow};
 
 use super::model::{DeclareResult, Observed, Plan};
 use crate::error::Error;
-use crate::names::ClusterNames;
 use crate::node_client::command_result::{CommandResult, classify_response};
+use crate::reason::Cause;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
@@ -22,24 +22,25 @@ pub(super) async fn execute(
         return Ok(DeclareResult::NotSent);
     };
     if let Some((version, field)) = required_version(&observed.object.spec)
-        && let Some((reason, message)) =
-            connect::check_version(context, &ClusterNames::referred_to_by(&observed.object), version, field).await?
+        && let Err(cause) = connect::check_version(observed.cluster_version, version, field)
     {
-        return Ok(DeclareResult::Rejected(reason.to_owned(), message));
+        return Ok(DeclareResult::Rejected(cause));
     }
     let mut command = command.clone();
     let signer = StampSigner::new(&observed.object, client, context);
     if let CommandResult::Refused(reason, message) = signer.sign(&mut command.governance).await? {
-        return Ok(DeclareResult::Rejected(reason, message));
+        return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
     }
     for release in releases {
         let response = client.release_namespace(release).await;
         if let CommandResult::Refused(reason, message) = classify_response(response, "release a path")? {
-            return Ok(DeclareResult::Rejected(reason, message));
+            return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
         }
     }
     let recorded = match classify_response(client.declare_namespace(&command).await, "declare the namespace")? {
-        CommandResult::Refused(reason, message) => return Ok(DeclareResult::Rejected(reason, message)),
+        CommandResult::Refused(reason, message) => {
+            return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
+        }
         CommandResult::Accepted(recorded) => recorded,
     };
     if let Outcome::GovernancePending { path: _, request_id } = &recorded.outcome {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use confman_api::projection::NamespaceStatus;
 use confman_translate::terms::FROZEN;
 
+use crate::reason::Reason;
 use crate::runtime::backoff::delay_until;
 use crate::runtime::conditions::ConditionSpec;
 
@@ -12,7 +13,7 @@ use crate::runtime::conditions::ConditionSpec;
 pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
     let Some(freeze) = &live.freeze else {
         let message = format!("a freeze begins at {}", live.next_freeze?);
-        return Some(ConditionSpec::new(FROZEN, "False", "FreezeScheduled", message));
+        return Some(Reason::FreezeScheduled.with(message).condition(FROZEN, "False"));
     };
     let end = freeze
         .until
@@ -23,7 +24,7 @@ pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
         freeze.namespace,
         why.unwrap_or_default()
     );
-    Some(ConditionSpec::new(FROZEN, "True", FROZEN, message))
+    Some(Reason::Frozen.with(message).condition(FROZEN, "True"))
 }
 
 /// Returns the delay until a freeze next begins or ends. A timer is needed because no log entry marks that moment.

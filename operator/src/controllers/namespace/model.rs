@@ -1,6 +1,8 @@
 //! Types that the namespace controller's steps share: the observed state, the plan and its result.
 
+use crate::reason::Cause;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
+use confman_api::safeguards::GOVERNED_SAFEGUARDS;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
@@ -13,8 +15,14 @@ pub(crate) struct Observed {
     pub view: ClusterView,
     /// The schema from `spec.schema.configMapRef`.
     pub schema: SchemaText,
-    /// Whether the cluster version is high enough for the nodes to record rollout settings.
-    pub nodes_record_safeguards: bool,
+    /// 1 while the cluster cannot be reached, when nothing is sent to it.
+    pub cluster_version: u16,
+}
+
+impl Observed {
+    pub(crate) fn nodes_record_safeguards(&self) -> bool {
+        self.cluster_version >= GOVERNED_SAFEGUARDS
+    }
 }
 
 /// The cluster's view of the namespaces that concern a `ConfigNamespace`.
@@ -22,8 +30,8 @@ pub(crate) struct Observed {
 pub(crate) enum ClusterView {
     /// The namespaces related to the object's path or claimed under its name, and the cluster ID.
     Namespaces(Vec<Declared>, String),
-    /// The cluster is unreachable, or an ancestor must be declared first; holds the condition's reason and message.
-    Unavailable(&'static str, String),
+    /// The cluster is unreachable, or an ancestor must be declared first.
+    Unavailable(Cause),
 }
 
 impl ClusterView {
@@ -52,10 +60,10 @@ pub(crate) enum SchemaText {
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task releases its path afterwards.
     Deleting,
-    /// Waiting for another object; holds the condition's reason and message.
-    Wait(&'static str, String),
-    /// A user must change this object; holds the condition's reason and message.
-    Stall(&'static str, String),
+    /// Waiting for another object.
+    Wait(Cause),
+    /// A user must change this object.
+    Stall(Cause),
     /// The cluster's namespace already matches the spec.
     UpToDate(Box<Declared>),
     /// Release the paths that an earlier object of this name claimed, then declare the namespace.
@@ -70,8 +78,7 @@ pub(crate) enum DeclareResult {
     Declared(u64),
     /// The change loosens governance, and the publish request with this ID awaits approval.
     Pending(String),
-    /// The declaration was rejected; holds the reason and message.
-    Rejected(String, String),
+    Rejected(Cause),
 }
 
 /// Whether `object` is `Ready` at its current generation.

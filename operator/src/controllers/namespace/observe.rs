@@ -2,7 +2,6 @@
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::ConfigNamespace as Declared;
-use confman_api::safeguards::GOVERNED_SAFEGUARDS;
 use confman_crds::ConfigNamespace;
 use confman_translate as translate;
 use kube::api::ListParams;
@@ -11,9 +10,10 @@ use kube::{Resource as _, ResourceExt as _};
 use super::model::{ClusterView, Observed};
 use super::schema;
 use crate::error::{Error, with_causes};
-use crate::names::ClusterNames;
+use crate::names::{ClusterNames, cluster_version};
+use crate::reason::Reason;
 use crate::runtime::conditions::is_true;
-use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, Reachability};
+use crate::runtime::connect;
 use crate::runtime::context::Context;
 
 /// Collects the planner's input. The client is `None` if the cluster cannot be reached yet.
@@ -21,9 +21,10 @@ pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,
 ) -> Result<(Observed, Option<OperatorClient>), Error> {
-    let (view, client) = match connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? {
-        Reachability::NotYet(reason, message) => (ClusterView::Unavailable(reason, message), None),
-        Reachability::Ready(client, id) => {
+    let (view, client, version) = match connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? {
+        Err(cause) => (ClusterView::Unavailable(cause), None, 1),
+        Ok(connected) => {
+            let client = connected.client;
             // Skip the query for an invalid path, which the planner reports.
             let namespace = object.namespace().unwrap_or_default();
             let view = match translate::namespace_path(&object.spec) {
@@ -32,24 +33,23 @@ pub(super) async fn observe(
             };
             let view = match view {
                 Ok(namespaces) => match pending_ancestor(object, &namespaces, context).await? {
-                    Some(message) => ClusterView::Unavailable("AncestorNotDeclared", message),
-                    None => ClusterView::Namespaces(namespaces, id),
+                    Some(message) => ClusterView::Unavailable(Reason::AncestorNotDeclared.with(message)),
+                    None => ClusterView::Namespaces(namespaces, connected.cluster_id),
                 },
                 Err(error) if error.is_transient() => {
-                    ClusterView::Unavailable(CLUSTER_UNAVAILABLE, with_causes(&error))
+                    ClusterView::Unavailable(Reason::ClusterUnavailable.with(with_causes(&error)))
                 }
                 Err(error) => return Err(Error::node("list the namespaces of the cluster")(error)),
             };
-            (view, Some(*client))
+            (view, Some(client), cluster_version(&connected.cluster))
         }
     };
     let schema = schema::read(object, context).await?;
-    let version = connect::current_version(context, &ClusterNames::referred_to_by(object)).await?;
     let observed = Observed {
         object: object.clone(),
         view,
         schema,
-        nodes_record_safeguards: version >= GOVERNED_SAFEGUARDS,
+        cluster_version: version,
     };
     Ok((observed, client))
 }

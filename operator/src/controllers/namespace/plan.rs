@@ -10,6 +10,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::model::{ClusterView, Observed, Plan};
 use super::schema;
 use crate::controllers::governance::{restamp_hint, with_restamp_hint};
+use crate::reason::Reason;
 
 pub(super) fn plan(observed: &Observed) -> Plan {
     let object = &observed.object;
@@ -21,7 +22,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         Err(stalled) => return stalled,
     };
     let namespaces = match &observed.view {
-        ClusterView::Unavailable(reason, message) => return Plan::Wait(reason, message.clone()),
+        ClusterView::Unavailable(cause) => return Plan::Wait(cause.clone()),
         ClusterView::Namespaces(namespaces, _) => namespaces,
     };
     let stamp = translate::mac::signed_digest(&command.governance);
@@ -54,12 +55,12 @@ fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> 
 
 fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
-    let invalid = |error: translate::FieldError| Plan::Stall("InvalidSpec", error.to_string());
+    let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let (path, mut settings) = (
         translate::namespace_path(&object.spec).map_err(invalid)?,
         translate::namespace_settings(&object.spec).map_err(invalid)?,
     );
-    if !observed.nodes_record_safeguards {
+    if !observed.nodes_record_safeguards() {
         settings.labels.remove(SAFEGUARDS_LABEL);
     }
     Ok(DeclareNamespace {
@@ -81,13 +82,10 @@ fn governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, 
              service runs. {}",
             restamp_hint(&observed.object)
         );
-        return Err(Plan::Stall("NotStamped", message));
+        return Err(Plan::Stall(Reason::NotStamped.with(message)));
     };
     serde_json::from_str(text).map_err(|error| {
         let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}");
-        Plan::Stall(
-            "InvalidStamp",
-            with_restamp_hint(&observed.object, "InvalidStamp", &message),
-        )
+        Plan::Stall(with_restamp_hint(&observed.object, Reason::InvalidStamp.with(message)))
     })
 }

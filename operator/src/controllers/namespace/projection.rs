@@ -10,16 +10,13 @@ use confman_translate::rollout::stages;
 
 use crate::controllers::config_map::{self, is_snapshot_name, plan, source};
 use crate::error::Error;
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
-/// Condition type, which is also its reason when true.
 pub(super) const PROJECTED: &str = "Projected";
 /// Per `ConfigMap`; further omitted keys are only counted.
 const MAX_KEYS_IN_MESSAGE: usize = 10;
-
-/// The condition reason and message for a failing projection.
-type Problem = (String, String);
 
 /// Updates every projection of `object`, and returns the `Projected` condition; `None` if there are no projections.
 pub(super) async fn sync_projections(
@@ -35,8 +32,8 @@ pub(super) async fn sync_projections(
     Box::pin(write_projections(object, client, context))
         .await
         .or_else(|error| {
-            let (reason, message) = config_map::classify_denial(error, object, context)?;
-            Ok(Some(ConditionSpec::new(PROJECTED, "False", reason, message)))
+            let cause = config_map::classify_denial(error, object, context)?;
+            Ok(Some(cause.condition(PROJECTED, "False")))
         })
 }
 
@@ -74,8 +71,8 @@ async fn write_projections(
         desired_names.extend(stages.is_empty().then(|| name.clone()));
         let files = match source::fetch_files(object, projection, client).await? {
             Ok(files) => files,
-            Err((reason, message)) => {
-                problems.push((reason.to_owned(), message));
+            Err(cause) => {
+                problems.push(cause);
                 continue;
             }
         };
@@ -84,7 +81,7 @@ async fn write_projections(
             let existing = config_map::read(object, name, context).await?;
             match plan::plan_write(object, name, &files, existing.as_ref()) {
                 Ok(write) => config_map::write(object, write, context).await.map(|()| None)?,
-                Err((reason, message)) => Some((reason.to_owned(), message)),
+                Err(cause) => Some(cause),
             }
         } else {
             let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
@@ -104,21 +101,22 @@ async fn write_projections(
     Ok(match starting.filter(|_| problems.is_empty()) {
         Some(name) => {
             let message = format!("the ConfigMaps of rollout {name} are being created");
-            Some(ConditionSpec::new(PROJECTED, "Unknown", "Projecting", message))
+            Some(Reason::Projecting.with(message).condition(PROJECTED, "Unknown"))
         }
         None => (!desired_names.is_empty()).then(|| projected_condition(desired_names.len(), withheld, &problems)),
     })
 }
 
 /// Returns what keeps `rollout` from writing its `ConfigMap`s or restarting a workload, if anything.
-fn rollout_problem(rollout: &RolloutStatus) -> Option<Problem> {
+fn rollout_problem(rollout: &RolloutStatus) -> Option<Cause> {
     let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
-    let denied = workloads.find_map(|workload| Some(("RestartDenied".to_owned(), workload.denial.clone()?)));
-    rollout.problem.clone().map(|it| (it.reason, it.message)).or(denied)
+    let denied = workloads.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)));
+    let stored = rollout.problem.as_ref();
+    stored.map(|it| Cause::from_code(&it.reason, &it.message)).or(denied)
 }
 
 /// Reports the keys that could not be rendered into the `ConfigMap` `name`, with the cause for the first few.
-fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
+fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Cause> {
     let named = omitted
         .iter()
         .take(MAX_KEYS_IN_MESSAGE)
@@ -128,20 +126,19 @@ fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
         0 => format!("ConfigMap {name} is up to date, but lacks {named}"),
         more => format!("ConfigMap {name} is up to date, but lacks {named} and {more} more"),
     };
-    Some(("NotRenderable".to_owned(), message))
+    Some(Reason::NotRenderable.with(message))
 }
 
-fn projected_condition(count: usize, withheld: usize, problems: &[Problem]) -> ConditionSpec {
-    if let Some((reason, _)) = problems.first() {
-        let messages: Vec<_> = problems.iter().map(|(_, message)| message.as_str()).collect();
-        return ConditionSpec::new(PROJECTED, "False", reason, messages.join("; "));
+fn projected_condition(count: usize, withheld: usize, problems: &[Cause]) -> ConditionSpec {
+    if let Some(cause) = Cause::combine(problems) {
+        return cause.condition(PROJECTED, "False");
     }
     let left_out = match withheld {
         0 => String::new(),
         count => format!("; {count} sensitive or encrypted keys are left out"),
     };
     let message = format!("what is published is in {count} ConfigMaps{left_out}");
-    ConditionSpec::new(PROJECTED, "True", PROJECTED, message)
+    Reason::Projected.with(message).condition(PROJECTED, "True")
 }
 
 /// Whether the current spec's projections have all been written successfully, so that no cleanup is left.

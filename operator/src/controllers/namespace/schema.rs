@@ -12,6 +12,7 @@ use kube::ResourceExt as _;
 
 use super::model::{Observed, Plan, SchemaText};
 use crate::error::{Error, is_forbidden};
+use crate::reason::Reason;
 use crate::runtime::context::{Context, PROJECTOR_ROLE, missing_rbac_message};
 
 const FIELD_PATH: &str = "spec.schema.configMapRef";
@@ -41,7 +42,7 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
 /// Inlines the referenced schema into `settings`. The error is the plan to follow if it is missing or has another
 /// digest.
 pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
-    let invalid = |error: FieldError| Plan::Stall("InvalidSpec", error.to_string());
+    let invalid = |error: FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {
         return Ok(settings);
     };
@@ -49,9 +50,11 @@ pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) ->
     let text = match &observed.schema {
         SchemaText::Missing => {
             let message = format!("{FIELD_PATH}: there is no ConfigMap {name} with an entry {key}; create it");
-            return Err(Plan::Wait("SchemaMissing", message));
+            return Err(Plan::Wait(Reason::SchemaMissing.with(message)));
         }
-        SchemaText::Forbidden(message) => return Err(Plan::Wait("Forbidden", format!("{FIELD_PATH}: {message}"))),
+        SchemaText::Forbidden(message) => {
+            return Err(Plan::Wait(Reason::Forbidden.with(format!("{FIELD_PATH}: {message}"))));
+        }
         SchemaText::Found(text) => text,
     };
     if Digest::of(text.as_bytes()) != pinned {
@@ -61,7 +64,7 @@ pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) ->
              go-template='{{{{index .data \"{key}\"}}}}' | sha256sum",
             observed.object.namespace().unwrap_or_default()
         );
-        return Err(Plan::Stall("SchemaChanged", message));
+        return Err(Plan::Stall(Reason::SchemaChanged.with(message)));
     }
     translate::check_depth(FIELD_PATH, text).map_err(invalid)?;
     let mut settings = settings;

@@ -7,7 +7,6 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
 use confman_translate::pending::to_status;
-use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
@@ -15,10 +14,9 @@ use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_curr
 use super::sync::{KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
 use crate::controllers::governance::{approve_command, with_restamp_hint};
 use crate::error::Error;
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::{self, ConditionSpec};
-use crate::runtime::connect::CLUSTER_UNAVAILABLE;
 use crate::runtime::context::Context;
-use crate::runtime::guards::NOT_ENFORCED;
 use crate::runtime::patch;
 
 /// Computes the new status, or returns `None` if the stored one should be left unchanged.
@@ -31,8 +29,11 @@ pub(super) fn compute_status(
 ) -> Option<ConfigNamespaceStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
     let path = &observed.object.spec.path;
-    let declared =
-        |revision: u64| conditions::ready("Declared", format!("{path} is as declared since revision {revision}"));
+    let declared = |revision: u64| {
+        Reason::Declared
+            .with(format!("{path} is as declared since revision {revision}"))
+            .ready()
+    };
     let mut next = ConfigNamespaceStatus {
         observed_generation: observed.object.meta().generation,
         ..old.clone()
@@ -44,14 +45,13 @@ pub(super) fn compute_status(
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
     apply_sync_result(synced, result, &observed.object, &mut next);
+    let is_outage = |reason: &Reason| matches!(reason, Reason::ClusterUnavailable | Reason::AdmissionNotEnforced);
     let desired = match (plan, result) {
         (Plan::Deleting, _) | (Plan::Declare(..), DeclareResult::NotSent) => return None,
         // A temporary outage does not undo the declaration, so stay `Ready`.
-        (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if is_ready_and_current(&observed.object) => {
-            return None;
-        }
-        (Plan::Wait(reason, message), _) => conditions::reconciling(reason, message),
-        (Plan::Stall(reason, message), _) => conditions::stalled(reason, message),
+        (Plan::Wait(cause), _) if is_outage(&cause.reason) && is_ready_and_current(&observed.object) => return None,
+        (Plan::Wait(cause), _) => cause.reconciling(),
+        (Plan::Stall(cause), _) => cause.stalled(),
         (Plan::UpToDate(current), _) => {
             next.revision = i64::try_from(current.revision).ok();
             declared(current.revision)
@@ -63,11 +63,11 @@ pub(super) fn compute_status(
         }
         (Plan::Declare(..), DeclareResult::Pending(request)) => {
             // Waiting for approval is not `Reconciling`, because tools that wait on that condition would time out.
-            let (reason, message) = pending_reason_and_message(&observed.object, request, synced, &next);
-            vec![ConditionSpec::new("GovernancePending", "True", reason, message)]
+            let cause = pending_cause(&observed.object, request, synced, &next);
+            vec![cause.condition("GovernancePending", "True")]
         }
-        (Plan::Declare(..), DeclareResult::Rejected(reason, message)) => {
-            conditions::stalled(reason, with_restamp_hint(&observed.object, reason, message))
+        (Plan::Declare(..), DeclareResult::Rejected(cause)) => {
+            with_restamp_hint(&observed.object, cause.clone()).stalled()
         }
     };
     let merge = |desired: &[ConditionSpec]| conditions::merge(&old.conditions, desired, next.observed_generation, now);
@@ -80,12 +80,12 @@ pub(super) fn compute_status(
         .find(|condition| is_stalling_condition(condition))
         && conditions::is_true(&own, "Ready")
     {
-        own = merge(&conditions::stalled(&stalling.reason, &stalling.message));
+        own = merge(&Cause::from_code(&stalling.reason, &stalling.message).stalled());
     }
     if let Some(starting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
         && conditions::is_true(&own, "Ready")
     {
-        own = merge(&conditions::reconciling(&starting.reason, &starting.message));
+        own = merge(&Cause::from_code(&starting.reason, &starting.message).reconciling());
     }
     next.conditions = [own, sync_conditions].concat();
     Some(next)
@@ -134,13 +134,13 @@ fn unevaluated_conditions(synced: &SyncResult, result: &DeclareResult) -> &'stat
     }
 }
 
-/// Returns the reason and message of the `GovernancePending` condition.
-fn pending_reason_and_message(
+/// Returns the cause of the `GovernancePending` condition.
+fn pending_cause(
     object: &ConfigNamespace,
     request: &str,
     synced: &SyncResult,
     status: &ConfigNamespaceStatus,
-) -> (&'static str, String) {
+) -> Cause {
     let view = synced.request.as_ref();
     let review = view.and_then(|view| view.review.as_ref());
     let held = review.and_then(|review| review.waiting.as_ref());
@@ -149,7 +149,7 @@ fn pending_reason_and_message(
             "publish request {request} is approved; {}. Until then the old settings apply",
             held.message
         );
-        return (FROZEN, message);
+        return Reason::Frozen.with(message);
     }
     let details = status.governance.as_ref().map(|pending| {
         let PendingGovernance { digest, loosens, .. } = pending;
@@ -164,7 +164,7 @@ fn pending_reason_and_message(
     )];
     parts.extend(review.and_then(governance_approvals));
     parts.extend(held.map(|held| held.message.clone()));
-    ("WaitingForReviews", parts.join("; "))
+    Reason::WaitingForReviews.with(parts.join("; "))
 }
 
 /// Returns the digest of the active governance stamp of the object's path, unless another object has claimed that path.
@@ -222,7 +222,7 @@ mod tests {
             "metadata": {"name": "payments", "uid": "uid-1"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}});
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let at = |second| Time(jiff::Timestamp::from_second(second).expect("in range"));
-        let webhooks_ready = [ConditionSpec::new(WEBHOOKS_READY, "True", "Fine", "as they should be")];
+        let webhooks_ready = [Reason::SecretsReady.with("fine").condition(WEBHOOKS_READY, "True")];
         let before = conditions::merge(&[], &webhooks_ready, Some(1), &at(1));
         object.status = Some(ConfigNamespaceStatus {
             conditions: before.clone(),
@@ -232,19 +232,19 @@ mod tests {
             object,
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
-            nodes_record_safeguards: true,
+            cluster_version: confman_api::safeguards::GOVERNED_SAFEGUARDS,
         };
         let synced = SyncResult {
             live: Some(NamespaceStatus::default()),
             ..SyncResult::default()
         };
         let after = |result: &DeclareResult| {
-            let plan = Plan::Stall("InvalidStamp", "the stamp is of another spec".to_owned());
+            let plan = Plan::Stall(Reason::InvalidStamp.with("the stamp is of another spec"));
             let status = compute_status(&observed, &plan, result, &synced, &at(2)).expect("there is something to say");
             let is_kept = |found: &Condition| KEPT_ON_REJECTION.contains(&found.type_.as_str());
             status.conditions.into_iter().filter(is_kept).collect::<Vec<_>>()
         };
-        let refused = DeclareResult::Rejected("InvalidStamp".to_owned(), "the stamp is of another spec".to_owned());
+        let refused = DeclareResult::Rejected(Reason::InvalidStamp.with("the stamp is of another spec"));
         assert_eq!(after(&refused), before);
         assert_eq!(after(&DeclareResult::Declared(7)), [], "it has none any more");
     }

@@ -13,9 +13,10 @@ use kube::ResourceExt as _;
 use super::freeze;
 use super::model::{ClusterView, DeclareResult, Observed};
 use super::projection::{self, PROJECTED};
-use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
+use super::webhook::{self, WEBHOOKS_READY};
 use crate::controllers::{delivery, governance};
 use crate::error::Error;
+use crate::reason::Reason;
 use crate::runtime::conditions::{ConditionSpec, DeliveryReason, SCHEMA_VALID};
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
@@ -180,13 +181,14 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let status = observed.object.status.as_ref();
     let is_in_effect =
         status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&desired));
-    desired == accepted || (accepted.admits_unstamped(&desired) && (is_in_effect || !observed.nodes_record_safeguards))
+    desired == accepted
+        || (accepted.admits_unstamped(&desired) && (is_in_effect || !observed.nodes_record_safeguards()))
 }
 
 /// Whether `condition` reports a projection, rollout or webhook failure that a user must fix, which stalls the object.
 pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
     (condition.type_ == PROJECTED && condition.status == "False")
-        || condition.reason == SECRET_NOT_READABLE
+        || condition.reason == Reason::SecretNotReadable
         || DeliveryReason::from_condition(condition).is_some_and(DeliveryReason::needs_attention)
 }
 
@@ -215,16 +217,13 @@ impl SyncResult {
             return Vec::new();
         };
         let schema = live.violations.as_ref().map(|violations| match violations.first() {
-            None => ConditionSpec::new(
-                SCHEMA_VALID,
-                "True",
-                "ValuesHold",
-                "every published value matches the schemas",
-            ),
+            None => Reason::ValuesHold
+                .with("every published value matches the schemas")
+                .condition(SCHEMA_VALID, "True"),
             Some(first) => {
                 let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);
                 let message = format!("{count} violations by published values, the first: {pointer} {message}");
-                ConditionSpec::new(SCHEMA_VALID, "False", "ValuesBreakSchema", message)
+                Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
             }
         });
         let due = &live.rotation_due;
@@ -240,12 +239,12 @@ impl SyncResult {
                 "older than the schemas allow: {}{more}; publish new values",
                 named.join(", ")
             );
-            ConditionSpec::new(ROTATION_DUE, "True", "ValuesTooOld", message)
+            Reason::ValuesTooOld.with(message).condition(ROTATION_DUE, "True")
         });
         let undelegated = live.is_undelegated.then(|| {
             let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, and no change of \
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
-            ConditionSpec::new(DELEGATED, "False", "DelegationRemoved", message)
+            Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
         let synced = [&self.projected, &self.delivered, &self.webhooks]
             .into_iter()

@@ -16,15 +16,13 @@ use kube::api::{ObjectMeta, Patch, PatchParams};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 
-use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::error::{Error, is_forbidden};
 use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::{Context, SECRET_READER_ROLE, role_binding_command};
 
 pub(super) const WEBHOOKS_READY: &str = "WebhooksReady";
-/// Condition reason: the operator lacks RBAC access, which only the Secret's owner can grant.
-pub(super) const SECRET_NOT_READABLE: &str = "SecretNotReadable";
 /// The label that a Secret must have to be used for webhooks, so that naming an unrelated Secret cannot leak it.
 const OPT_IN_LABEL: (&str, &str) = ("confman.io/use", "webhook");
 
@@ -66,29 +64,22 @@ pub(super) async fn sync_webhook_secrets(
     apply_secret_files(object, files, context).await?;
     failures.extend(failing.iter().map(|FailingWebhook { name, last_result }| {
         let message = format!("webhook {name}: the last message was not delivered: {last_result}");
-        ("DeliveryFails", message)
+        Reason::DeliveryFails.with(message)
     }));
-    Ok(match failures.first() {
+    let message = "the nodes have every secret, and no receiver refuses what is sent";
+    Ok(match Cause::combine(&failures) {
         _ if webhooks.is_empty() => None,
-        None => Some(ConditionSpec::new(
-            WEBHOOKS_READY,
-            "True",
-            "SecretsReady",
-            "the nodes have every secret, and no receiver refuses what is sent",
-        )),
-        Some((reason, _)) => {
-            let messages: Vec<_> = failures.iter().map(|(_, message)| message.as_str()).collect();
-            Some(ConditionSpec::new(WEBHOOKS_READY, "False", reason, messages.join("; ")))
-        }
+        None => Some(Reason::SecretsReady.with(message).condition(WEBHOOKS_READY, "True")),
+        Some(cause) => Some(cause.condition(WEBHOOKS_READY, "False")),
     })
 }
 
-fn not_readable_failure(webhook: &Webhook, command: &str) -> ProjectionFailure {
+fn not_readable_failure(webhook: &Webhook, command: &str) -> Cause {
     let message = format!(
         "webhook {}: the operator may not read Secret {}. Let it: {command}",
         webhook.name, webhook.secret_ref.name
     );
-    (SECRET_NOT_READABLE, message)
+    Reason::SecretNotReadable.with(message)
 }
 
 /// Validates a webhook's Secret, and renders the name and contents of the file that the nodes read.
@@ -96,16 +87,13 @@ fn render_secret_file(
     path: &NamespacePath,
     webhook: &Webhook,
     secret: Option<&Secret>,
-) -> Result<(String, String), ProjectionFailure> {
+) -> Result<(String, String), Cause> {
     let (name, source) = (
         &webhook.secret_ref.name,
         translate::secret_file(path.as_str(), &webhook.name),
     );
     let Some(secret) = secret else {
-        return Err((
-            "SecretMissing",
-            format!("webhook {}: there is no Secret {name}", webhook.name),
-        ));
+        return Err(Reason::SecretMissing.with(format!("webhook {}: there is no Secret {name}", webhook.name)));
     };
     if secret.labels().get(OPT_IN_LABEL.0).map(String::as_str) != Some(OPT_IN_LABEL.1) {
         let message = format!(
@@ -115,14 +103,9 @@ fn render_secret_file(
             OPT_IN_LABEL.0,
             OPT_IN_LABEL.1
         );
-        return Err(("SecretNotLabelled", message));
+        return Err(Reason::SecretNotLabelled.with(message));
     }
-    let invalid = |what: &str| {
-        (
-            "SecretInvalid",
-            format!("webhook {}: Secret {name} {what}", webhook.name),
-        )
-    };
+    let invalid = |what: &str| Reason::SecretInvalid.with(format!("webhook {}: Secret {name} {what}", webhook.name));
     let entry = |entry: &str| crate::secret::text(secret, entry);
     // The Secret must also name this config namespace: teams may share a Kubernetes namespace, and a delivery sends the
     // token to whatever URL the webhook has.
@@ -134,7 +117,7 @@ fn render_secret_file(
             webhook.name,
             secret.namespace().unwrap_or_default()
         );
-        return Err(("SecretOfAnother", message));
+        return Err(Reason::SecretOfAnother.with(message));
     }
     let mut text = format!("only: {path}\n");
     let keys = entry("key").unwrap_or_default().lines();
@@ -243,39 +226,42 @@ mod tests {
         let labels = json!({"confman.io/use": "webhook"});
         for (owner, expected) in [
             (Some("/teams"), Ok(())),
-            (Some("/"), Err("SecretOfAnother")),
-            (Some("/teams/a"), Err("SecretOfAnother")),
-            (Some("/team"), Err("SecretOfAnother")),
-            (Some("teams"), Err("SecretOfAnother")),
-            (None, Err("SecretOfAnother")),
+            (Some("/"), Err(Reason::SecretOfAnother)),
+            (Some("/teams/a"), Err(Reason::SecretOfAnother)),
+            (Some("/team"), Err(Reason::SecretOfAnother)),
+            (Some("teams"), Err(Reason::SecretOfAnother)),
+            (None, Err(Reason::SecretOfAnother)),
         ] {
             let owned = owner.map(|owner| ("namespace", owner));
             let entries: Vec<_> = owned.into_iter().chain([("key", "whsec_AAAA")]).collect();
             let used = render_secret_file(&teams(), &webhook(), Some(&secret(&labels, &entries)));
-            assert_eq!(used.map(drop).map_err(|(reason, _)| reason), expected, "{owner:?}");
+            assert_eq!(used.map(drop).map_err(|cause| cause.reason), expected, "{owner:?}");
         }
     }
 
     #[test]
     fn missing_unlabelled_or_malformed_secret_is_rejected() {
         let reason =
-            |secret: Option<&Secret>| render_secret_file(&teams(), &webhook(), secret).map_err(|(reason, _)| reason);
-        assert_eq!(reason(None), Err("SecretMissing"));
+            |secret: Option<&Secret>| render_secret_file(&teams(), &webhook(), secret).map_err(|cause| cause.reason);
+        assert_eq!(reason(None), Err(Reason::SecretMissing));
         assert_eq!(
             reason(Some(&secret(&json!({}), &[("key", "whsec_AAAA")]))),
-            Err("SecretNotLabelled")
+            Err(Reason::SecretNotLabelled)
         );
         let labels = || json!({"confman.io/use": "webhook"});
         let other = [("namespace", "/teams"), ("key", "whsec_AAAA\nnamespace: /other")];
-        assert_eq!(reason(Some(&secret(&labels(), &other))), Err("SecretInvalid"));
+        assert_eq!(reason(Some(&secret(&labels(), &other))), Err(Reason::SecretInvalid));
         assert_eq!(
             reason(Some(&secret(
                 &labels(),
                 &[("namespace", "/teams"), ("token", "a\nnamespace: /other")]
             ))),
-            Err("SecretInvalid")
+            Err(Reason::SecretInvalid)
         );
         let no_certificate = [("namespace", "/teams"), ("ca.crt", "namespace: /other")];
-        assert_eq!(reason(Some(&secret(&labels(), &no_certificate))), Err("SecretInvalid"));
+        assert_eq!(
+            reason(Some(&secret(&labels(), &no_certificate))),
+            Err(Reason::SecretInvalid)
+        );
     }
 }

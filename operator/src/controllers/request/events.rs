@@ -1,10 +1,12 @@
 //! Builds a request's Events, which name the actor: one for each new step, undo and rejected review.
 
+use confman_api::internal::StepKind;
 use confman_api::principal::Principal;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
 use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
+use crate::request_state::parse_step;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
@@ -36,48 +38,49 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
         status.required_approvals.unwrap_or(0),
     );
     let version = status.published_version.unwrap_or(0);
-    let is_approved = status.recorded.iter().any(|step| step.step == "Approved");
+    let is_approval = |step: &RecordedStep| parse_step(&step.step) == Some(StepKind::Approved);
+    let is_approved = status.recorded.iter().any(is_approval);
     let is_ready = conditions::is_true(&status.conditions, "Ready");
-    let (reason, note) = match kind.as_str() {
-        "Approved" => (
+    let (reason, note) = match parse_step(kind) {
+        Some(StepKind::Approved) => (
             "ApprovalRecorded",
             format!("approved by {actor} ({counted} of {required})"),
         ),
-        "Rejected" => ("RejectionRecorded", format!("rejected by {actor}")),
-        "Published" if let Some(keys) = &status.base_versions => match keys.len() {
+        Some(StepKind::Rejected) => ("RejectionRecorded", format!("rejected by {actor}")),
+        Some(StepKind::Published) if let Some(keys) = &status.base_versions => match keys.len() {
             0 => (
                 "AlreadyPublished",
                 format!("{actor} submitted values that are already live: nothing has changed"),
             ),
             count => ("Published", format!("{count} keys published by {actor}")),
         },
-        "Superseded" if status.base_versions.is_some() && is_ready => (
+        Some(StepKind::Superseded) if status.base_versions.is_some() && is_ready => (
             "AlreadyApplied",
             format!("{actor} resubmitted a change set that was published: {NOT_LIVE_MESSAGE}"),
         ),
-        "Published" if is_approved => ("Published", format!("published as version {version} by {actor}")),
-        "Published" if version == 0 => (
+        Some(StepKind::Published) if is_approved => ("Published", format!("published as version {version} by {actor}")),
+        Some(StepKind::Published) if version == 0 => (
             "AlreadyPublished",
             format!("{actor} requested deletion of a key that does not exist: nothing has changed"),
         ),
         // Published without approval only because the value was already live, so do not suggest a bypassed review.
-        "Published" => (
+        Some(StepKind::Published) => (
             "AlreadyPublished",
             format!("{actor} requested the value that version {version} already has: nothing has changed"),
         ),
-        "Superseded" if version > 0 => (
+        Some(StepKind::Superseded) if version > 0 => (
             "AlreadyApplied",
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE_MESSAGE}"),
         ),
         // The leader superseded the request when it was due to be published.
-        "Superseded" if *actor == Principal::operator().to_string() => {
+        Some(StepKind::Superseded) if *actor == Principal::operator().to_string() => {
             let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
             (
                 "Superseded",
                 stalled.map(|found| found.message.clone()).unwrap_or_default(),
             )
         }
-        other => (other, format!("{} by {actor}", other.to_lowercase())),
+        Some(_) | None => (kind.as_str(), format!("{} by {actor}", kind.to_lowercase())),
     };
     EventSpec {
         is_warning: matches!(reason, "RejectionRecorded" | "Superseded" | "AlreadyApplied"),

@@ -11,6 +11,7 @@ use super::model::{Observed, Plan, RelayResult, RequestLookup, ReviewAction};
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::node_client::result_cache::{review_cache_key, to_refused_review};
+use crate::reason::Cause;
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
@@ -41,7 +42,7 @@ pub(super) async fn execute(
             }
             match outcome {
                 CommandResult::Accepted(()) => is_changed = true,
-                CommandResult::Refused(reason, message) => result.rejection = Some((reason, message)),
+                CommandResult::Refused(reason, message) => result.rejection = Some(Cause::from_code(&reason, message)),
             }
         }
         Plan::Relay(actions) => {

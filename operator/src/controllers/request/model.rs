@@ -6,6 +6,7 @@ use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 
 use crate::node_client::result_cache::CachedResults;
+use crate::reason::Cause;
 
 /// The input of the planner.
 #[derive(Clone, Debug)]
@@ -28,8 +29,8 @@ pub(crate) enum RequestLookup {
     NotSubmitted,
     /// The request was stamped for a predecessor of this cluster, and did not survive the restore or recovery.
     Lost,
-    /// The cluster cannot be queried yet; holds the condition's reason and message.
-    Unavailable(&'static str, String),
+    /// The cluster cannot be queried yet.
+    Unavailable(Cause),
 }
 
 /// The output of the planner.
@@ -37,10 +38,10 @@ pub(crate) enum RequestLookup {
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task withdraws the request afterwards.
     Deleting,
-    /// Waiting for another object; holds the condition's reason and message.
-    Wait(&'static str, String),
-    /// The request can never be submitted; holds the condition's reason and message.
-    Stall(&'static str, String),
+    /// Waiting for another object.
+    Wait(Cause),
+    /// The request can never be submitted.
+    Stall(Cause),
     /// Submit the request, which the cluster does not have yet.
     Submit(Box<SubmitRequest>),
     /// Handle each review that the cluster has not recorded.
@@ -63,8 +64,8 @@ pub(crate) enum ReviewAction {
 pub(crate) struct RelayResult {
     /// The cluster's view of the request after the commands.
     pub request: Option<PublishRequestView>,
-    /// Reason and message if the submission was rejected.
-    pub rejection: Option<(String, String)>,
+    /// Set if the submission was rejected.
+    pub rejection: Option<Cause>,
     pub refused_reviews: Vec<RefusedReview>,
     /// The schema violations that caused a rejection, if any.
     pub violations: Vec<Violation>,

@@ -10,8 +10,9 @@ use kube::ResourceExt as _;
 
 use super::model::{Observed, RequestLookup};
 use crate::error::{Error, with_causes};
+use crate::reason::Reason;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::connect::{self, CLUSTER_UNAVAILABLE, ClusterConnection};
+use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
 
 /// The result of the observe step.
@@ -52,7 +53,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     let connection = connection.and_then(|connection| connection.require_version(version, "spec.expectedRevision"));
     let revision = connection.as_ref().ok().and_then(|connection| connection.revision);
     let (view, client) = match connection {
-        Err((reason, message)) => (RequestLookup::Unavailable(reason, message), None),
+        Err(cause) => (RequestLookup::Unavailable(cause), None),
         Ok(ClusterConnection { client, cluster_id, .. }) => {
             let stamp = object.spec.requested_by.as_ref().filter(|by| !by.signature.is_empty());
             let view = match client.publish_request(&id).await {
@@ -60,7 +61,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
                 Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => RequestLookup::Lost,
                 Ok(None) => RequestLookup::NotSubmitted,
                 Err(error) if error.is_transient() => {
-                    RequestLookup::Unavailable(CLUSTER_UNAVAILABLE, with_causes(&error))
+                    RequestLookup::Unavailable(Reason::ClusterUnavailable.with(with_causes(&error)))
                 }
                 Err(error) => return Err(Error::node("read the request")(error)),
             };

@@ -8,19 +8,19 @@ use confman_api::internal::{
 use confman_api::principal::Principal;
 use confman_crds::{RefusedReview, Review};
 use confman_translate as translate;
-use confman_translate::terms::FROZEN;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Observed, Plan, RequestLookup, ReviewAction};
 use crate::node_client::command_result::CommandResult;
 use crate::node_client::result_cache::{is_stamped_after, review_cache_key, sort_for_relay, to_refused_review};
+use crate::reason::Reason;
 
 pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.object.meta().deletion_timestamp.is_some() {
         return Plan::Deleting;
     }
     match &observed.view {
-        RequestLookup::Unavailable(reason, message) => Plan::Wait(reason, message.clone()),
+        RequestLookup::Unavailable(cause) => Plan::Wait(cause.clone()),
         RequestLookup::NotSubmitted | RequestLookup::Lost => plan_submission(observed),
         RequestLookup::Found(view) => Plan::Relay(plan_reviews(observed, view)),
     }
@@ -32,18 +32,18 @@ fn plan_submission(observed: &Observed) -> Plan {
     let Some(requested_by) = stamped else {
         let message = "spec.requestedBy has no stamp: admission did not see who made this request. Check that the admission \
                        service runs, then make the request again under another name";
-        return Plan::Stall("NotStamped", message.to_owned());
+        return Plan::Stall(Reason::NotStamped.with(message));
     };
     let namespace = object.namespace().unwrap_or_default();
     let spec = match translate::request_spec(&object.spec) {
         Ok(spec) => spec,
-        Err(error) => return Plan::Stall("InvalidSpec", error.to_string()),
+        Err(error) => return Plan::Stall(Reason::InvalidSpec.with(error.to_string())),
     };
     match translate::requester_stamp(requested_by, &namespace, &object.name_any()) {
         Ok(_) if matches!(observed.view, RequestLookup::Lost) => {
             let message = "it was made for an earlier cluster of this name, and this one knows nothing of it, as after a restore from an \
                            older backup: its change is not published. Delete it, and apply it again";
-            Plan::Stall("OfAnotherCluster", message.to_owned())
+            Plan::Stall(Reason::OfAnotherCluster.with(message))
         }
         Ok(requester) => Plan::Submit(Box::new(SubmitRequest {
             request_id: observed.id.clone(),
@@ -51,7 +51,7 @@ fn plan_submission(observed: &Observed) -> Plan {
             requester,
             verdict: None,
         })),
-        Err(error) => Plan::Stall("InvalidStamp", error.to_string()),
+        Err(error) => Plan::Stall(Reason::InvalidStamp.with(error.to_string())),
     }
 }
 
@@ -75,7 +75,7 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
                 // Keep the original rejection, which says more than a new "too late" would.
                 (_, Some(reported)) if view.state.is_final() => ReviewAction::Rejected(reported.clone()),
                 // Resending after the freeze would publish at a time that nobody chose.
-                (_, Some(reported)) if reported.reason == FROZEN => ReviewAction::Rejected(reported.clone()),
+                (_, Some(reported)) if reported.reason == Reason::Frozen => ReviewAction::Rejected(reported.clone()),
                 (Some(CommandResult::Accepted(())) | None, _) => review_action(observed, review),
             }
         })
@@ -85,10 +85,11 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
 /// Whether `refused` is the rejection of `review`. A rejected undo, or a rejection for a freeze, applies only to that
 /// exact stamp, so the reviewer can try again.
 fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
+    let is_undo = matches!(translate::parse_decision(&review.decision), Ok(Decision::Undo));
     let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
     refused.reviewer == review.reviewer
         && refused.decision == review.decision
-        && (is_same_stamp || (review.decision != "Undo" && refused.reason != FROZEN))
+        && (is_same_stamp || (!is_undo && refused.reason != Reason::Frozen))
 }
 
 /// Whether the cluster has already recorded `review`, so that relaying it again would change nothing.
@@ -121,19 +122,20 @@ fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal) -> boo
 }
 
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
-    let reject = |reason: &str, message: String| ReviewAction::Rejected(to_refused_review(review, reason, &message));
+    let reject =
+        |reason: Reason, message: &str| ReviewAction::Rejected(to_refused_review(review, &reason.to_string(), message));
     let Some(stamp) = &review.stamp else {
         let message =
             "the review has no stamp: admission did not see who wrote it. Check that the admission service runs";
-        return reject("NotStamped", message.to_owned());
+        return reject(Reason::NotStamped, message);
     };
     if stamp.username != review.reviewer {
         let message = format!("the stamp is of {}, the review of {}", stamp.username, review.reviewer);
-        return reject("InvalidStamp", message);
+        return reject(Reason::InvalidStamp, &message);
     }
     let signed = match translate::signed_review(review, stamp) {
         Ok(signed) => signed,
-        Err(error) => return reject("InvalidStamp", error.to_string()),
+        Err(error) => return reject(Reason::InvalidStamp, &error.to_string()),
     };
     let request_id = observed.id.clone();
     match signed.statement.decision {

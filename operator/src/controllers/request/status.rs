@@ -11,9 +11,11 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Observed, Plan, RelayResult};
 use crate::error::Error;
+use crate::reason::{Cause, Reason};
+use crate::request_state;
+use crate::rollout_phase::to_revision;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions::{self, ConditionSpec};
-use crate::runtime::connect::NAMESPACE_MISSING;
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
@@ -38,17 +40,17 @@ pub(super) fn compute_status(
     let mut next = old.clone();
     let desired = match (plan, &result.request, &result.rejection) {
         (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
-        (Plan::Wait(NAMESPACE_MISSING, message), _, _) if is_open(&old) => {
+        (Plan::Wait(Cause { reason, message }), _, _) if *reason == Reason::NamespaceMissing && is_open(&old) => {
             let message = format!(
                 "{message}, so it cannot be reviewed here: delete this request, and submit it again where the key is now"
             );
-            return Some(approval_unknown(observed, NAMESPACE_MISSING, message, now));
+            return Some(approval_unknown(observed, &reason.with(message), now));
         }
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
-        (Plan::Wait(reason, message), _, _) => conditions::reconciling(reason, message),
-        (Plan::Stall(reason, message), _, _) => conditions::stalled(reason, message),
-        (Plan::Submit(_) | Plan::Relay(_), None, Some((reason, message))) => conditions::stalled(reason, message),
+        (Plan::Wait(cause), _, _) => cause.reconciling(),
+        (Plan::Stall(cause), _, _) => cause.stalled(),
+        (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             next.refused_reviews.clone_from(&result.refused_reviews);
@@ -68,34 +70,24 @@ pub(super) fn compute_status(
 }
 
 /// Returns the status to write while admission cannot sign one of the request's stamps.
-pub(super) fn awaiting_signature(
-    observed: &Observed,
-    reason: &'static str,
-    message: &str,
-    now: &Time,
-) -> Option<PublishRequestStatus> {
+pub(super) fn awaiting_signature(observed: &Observed, cause: Cause, now: &Time) -> Option<PublishRequestStatus> {
     if observed.object.status.as_ref().is_some_and(is_open) {
-        return Some(approval_unknown(observed, reason, message.to_owned(), now));
+        return Some(approval_unknown(observed, &cause, now));
     }
-    compute_status(
-        observed,
-        &Plan::Wait(reason, message.to_owned()),
-        &RelayResult::default(),
-        now,
-    )
+    compute_status(observed, &Plan::Wait(cause), &RelayResult::default(), now)
 }
 
 /// Returns the status of an open request whose reviews cannot be relayed, with `Approved=Unknown`.
-fn approval_unknown(observed: &Observed, reason: &'static str, message: String, now: &Time) -> PublishRequestStatus {
+fn approval_unknown(observed: &Observed, cause: &Cause, now: &Time) -> PublishRequestStatus {
     let mut status = observed.object.status.clone().unwrap_or_default();
-    let desired = [ConditionSpec::new("Approved", "Unknown", reason, message)];
+    let desired = [cause.condition("Approved", "Unknown")];
     status.conditions = conditions::merge(&status.conditions, &desired, observed.object.meta().generation, now);
     status
 }
 
 /// Whether the request can still be reviewed or published.
 fn is_open(status: &PublishRequestStatus) -> bool {
-    matches!(status.state.as_deref(), Some("PendingReview" | "Approved"))
+    request_state::parse(status.state.as_deref()).is_some_and(|state| !state.is_final())
 }
 
 fn clear_except_reviews(status: &mut PublishRequestStatus) {
@@ -108,7 +100,7 @@ fn clear_except_reviews(status: &mut PublishRequestStatus) {
 /// Returns the current schema violations, keeping the old ones while a cached rejection means that they were not
 /// rechecked.
 fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
-    let is_validation_failure = |refused: &RefusedReview| refused.reason == "ValidationFailed";
+    let is_validation_failure = |refused: &RefusedReview| refused.reason == Reason::ValidationFailed;
     let all = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
         &old.violations
     } else {
@@ -130,13 +122,12 @@ fn to_status_warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
 }
 
 fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
-    let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let (counted, required) = approval_counts(request);
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
     status.counted_approvals = i32::try_from(counted).ok();
-    status.published_version = request.published_version.map(number);
+    status.published_version = request.published_version.map(to_revision);
     status.undo_window = request.undo_window.map(|window| window.to_string());
     status.undo_until = request.undo_until.map(|until| until.to_string());
     status.undone = request.undone.as_ref().map(|undone| Undone {
@@ -145,7 +136,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         comment: undone.comment.clone(),
     });
     let changed = request.changes.iter().filter(|change| !change.unchanged);
-    let base_versions = changed.map(|change| (change.key.to_string(), number(change.base_version)));
+    let base_versions = changed.map(|change| (change.key.to_string(), to_revision(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
     let review = request.review.as_ref();
     // Keep the last diff once the version that it was computed against is no longer retained.
@@ -164,8 +155,8 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         step: format!("{:?}", step.kind),
         actor: step.actor.to_string(),
         time: step.at.to_string(),
-        term: number(step.position.term),
-        index: number(step.position.index),
+        term: to_revision(step.position.term),
+        index: to_revision(step.position.index),
     };
     status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
 }
@@ -180,7 +171,7 @@ fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
 
 /// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, which would make tools time out.
 fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
-    let accepted = |message: String| ConditionSpec::new("Accepted", "True", "Submitted", message);
+    let accepted = |message: String| Reason::Submitted.with(message).condition("Accepted", "True");
     let last = request.steps.last();
     let comment = last
         .and_then(|step| step.comment.clone())
@@ -195,33 +186,28 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
         }
         RequestState::Published if let Some(undone) = &request.undone => {
             let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
-            conditions::stalled(terms::UNDONE, message)
+            Reason::Undone.with(message).stalled()
         }
         RequestState::Published => {
             let window = request.undo_until.map(|until| format!("; undo window until {until}"));
-            conditions::ready(
-                published_reason(request),
-                published_message(request) + &window.unwrap_or_default(),
-            )
+            let message = published_message(request) + &window.unwrap_or_default();
+            published_reason(request).with(message).ready()
         }
-        RequestState::Rejected => conditions::stalled("Rejected", closed_by("rejected by")),
-        RequestState::Withdrawn => conditions::stalled("Withdrawn", closed_by("withdrawn by")),
+        RequestState::Rejected => Reason::Rejected.with(closed_by("rejected by")).stalled(),
+        RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
         // Manifests in Git are reapplied repeatedly, so this is `Ready` rather than an error.
         RequestState::Superseded if request.is_already_applied() => {
-            let mut desired = conditions::ready("AlreadyApplied", already_applied_message(request));
-            desired.push(ConditionSpec::new(
-                "Live",
-                "False",
-                "ValueChangedSince",
-                NOT_LIVE_MESSAGE,
-            ));
+            let mut desired = Reason::AlreadyApplied.with(already_applied_message(request)).ready();
+            let not_live = Reason::ValueChangedSince.with(NOT_LIVE_MESSAGE);
+            desired.push(not_live.condition("Live", "False"));
             desired
         }
         // The leader superseded the request when it was due to be published.
         RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::operator()) => {
-            conditions::stalled("Superseded", last.comment.clone().unwrap_or_default())
+            let message = last.comment.clone().unwrap_or_default();
+            Reason::Superseded.with(message).stalled()
         }
-        RequestState::Superseded => conditions::stalled("Superseded", closed_by("approved too late by")),
+        RequestState::Superseded => Reason::Superseded.with(closed_by("approved too late by")).stalled(),
     };
     desired.push(accepted("the cluster has it".to_owned()));
     desired
@@ -260,12 +246,14 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
 fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
-    let (reason, message) = match outdated_message(request) {
-        Some(why) => ("Outdated", format!("{why}. Withdraw it and submit it again")),
-        None if is_approved && let Some(held) = held => (held.reason.as_str(), format!("approved; {}", held.message)),
+    let cause = match outdated_message(request) {
+        Some(why) => Reason::Outdated.with(format!("{why}. Withdraw it and submit it again")),
+        None if is_approved && let Some(held) = held => {
+            Cause::from_code(&held.reason, format!("approved; {}", held.message))
+        }
         None if is_approved => {
             let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
-            ("WaitingForPublisher", message.to_owned())
+            Reason::WaitingForPublisher.with(message)
         }
         None => {
             let (counted, required) = approval_counts(request);
@@ -278,20 +266,19 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
                 held.filter(|held| held.reason == terms::FROZEN)
                     .map(|held| held.message.clone()),
             );
-            ("WaitingForReviews", parts.join("; "))
+            Reason::WaitingForReviews.with(parts.join("; "))
         }
     };
-    ConditionSpec::new(
-        "Approved",
-        if is_approved { "True" } else { "Unknown" },
-        reason,
-        message,
-    )
+    cause.condition("Approved", if is_approved { "True" } else { "Unknown" })
 }
 
-fn published_reason(request: &PublishRequestView) -> &'static str {
+fn published_reason(request: &PublishRequestView) -> Reason {
     let approved = request.steps.iter().any(|step| step.kind == StepKind::Approved);
-    if approved { "Published" } else { "AlreadyPublished" }
+    if approved {
+        Reason::Published
+    } else {
+        Reason::AlreadyPublished
+    }
 }
 
 fn published_message(request: &PublishRequestView) -> String {
@@ -353,7 +340,7 @@ pub(super) fn unreadable(summary: &RequestSummary, why: &str) -> PublishRequestS
         .unwrap_or_else(conditions::now);
     PublishRequestStatus {
         observed_generation: generation,
-        conditions: conditions::merge(&[], &conditions::stalled("Unreadable", message), generation, &since),
+        conditions: conditions::merge(&[], &Reason::Unreadable.with(message).stalled(), generation, &since),
         ..PublishRequestStatus::default()
     }
 }

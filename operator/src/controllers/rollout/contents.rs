@@ -8,13 +8,9 @@ use confman_crds::RolloutStatus;
 
 use super::facts::Step;
 use super::observed::Observed;
-use crate::controllers::config_map::plan::{
-    self as config_map, ConfigMapWrite, ProjectionFailure, content_digest, to_projection,
-};
+use crate::controllers::config_map::plan::{self as config_map, ConfigMapWrite, content_digest, to_projection};
 use crate::controllers::config_map::snapshot_name;
-
-/// Condition reason: a stage's content has no intact copy left. This does not block the rollout.
-pub(super) const CONTENT_LOST: &str = "ContentLost";
+use crate::reason::{Cause, Reason};
 
 /// Maps the digest of each content that `status` references to its log index.
 fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
@@ -48,7 +44,7 @@ pub(super) fn plan_writes(
     observed: &Observed<'_>,
     status: &RolloutStatus,
     contents: &BTreeMap<String, Files>,
-) -> (Vec<Step>, Vec<ProjectionFailure>) {
+) -> (Vec<Step>, Vec<Cause>) {
     let snapshots = referenced_contents(status)
         .into_iter()
         .filter(|(digest, _)| contents.contains_key(*digest))
@@ -62,7 +58,7 @@ pub(super) fn plan_writes(
                 "ConfigMap {name} and its snapshot {} were both edited or deleted. It is written again at its stage's next turn",
                 snapshot_name(observed.name, digest)
             );
-            failures.push((CONTENT_LOST, message));
+            failures.push(Reason::ContentLost.with(message));
             continue;
         };
         let files = Files {
@@ -78,10 +74,6 @@ pub(super) fn plan_writes(
     (steps, failures)
 }
 
-pub(super) fn plan_config_map(
-    observed: &Observed<'_>,
-    name: &str,
-    files: &Files,
-) -> Result<ConfigMapWrite, ProjectionFailure> {
+pub(super) fn plan_config_map(observed: &Observed<'_>, name: &str, files: &Files) -> Result<ConfigMapWrite, Cause> {
     config_map::plan_write(observed.owner, name, files, observed.config_maps.get(name))
 }

@@ -17,9 +17,10 @@ use super::contents::required_snapshots;
 use super::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::observed::Observed;
 use super::{diagnostics, pod, workload};
-use crate::controllers::config_map::plan::{ProjectionFailure, content_digest, to_projection};
+use crate::controllers::config_map::plan::{content_digest, to_projection};
 use crate::controllers::config_map::{self, snapshot_name, source};
 use crate::error::{Error, is_forbidden};
+use crate::reason::Cause;
 use crate::rollout_phase::last_good_revision;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
@@ -46,7 +47,7 @@ impl<'a> RolloutOwner<'a> {
         stages: &'a [Stage],
         bake: Period,
         stored: Option<RolloutStatus>,
-    ) -> Result<Result<Observed<'a>, ProjectionFailure>, Error> {
+    ) -> Result<Result<Observed<'a>, Cause>, Error> {
         let name = &projection.config_map_name;
         let (live, render_failure) = match (
             source::fetch_files(self.object, projection, self.node_client).await?,

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use crate::reason::Cause;
 use confman_api::ids::Period;
 use confman_api::projection::{Projection as Files, Publication};
 use confman_crds::{ConfigNamespace, RolloutStatus};
 use confman_translate::rollout::Stage;
 use k8s_openapi::api::core::v1::ConfigMap;
-
-use crate::controllers::config_map::plan::ProjectionFailure;
 
 /// The settings, content and stored progress of one projection's rollout.
 #[derive(Clone, Debug)]
@@ -22,7 +21,7 @@ pub(super) struct Observed<'a> {
     pub(super) live: Files,
     /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its current
     /// content.
-    pub(super) render_failure: Option<ProjectionFailure>,
+    pub(super) render_failure: Option<Cause>,
     pub(super) stored: Option<RolloutStatus>,
     /// The publications after the last good content. Read after `live`, so they may be newer.
     pub(super) publications: Vec<Publication>,

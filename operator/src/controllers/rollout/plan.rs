@@ -8,7 +8,7 @@ use confman_api::ids::Period;
 use confman_api::projection::Projection as Files;
 use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
 
-use super::contents::{self, CONTENT_LOST};
+use super::contents;
 use super::facts::{Actions, Facts};
 use super::health::HealthSignal;
 use super::history::History;
@@ -16,7 +16,7 @@ use super::observed::Observed;
 use super::stage::{self, StageTarget};
 use super::target::{self, last_good};
 use crate::controllers::config_map::DENIAL_REASONS;
-use crate::controllers::config_map::plan::ProjectionFailure;
+use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
 
 /// Limit on the soak of a new change that is rolled out together with an undo.
@@ -44,18 +44,12 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     let is_denied = status
         .problem
         .as_ref()
-        .is_some_and(|it| DENIAL_REASONS.contains(&it.reason.as_str()));
+        .is_some_and(|it| DENIAL_REASONS.contains(&Reason::from(it.reason.as_str())));
     if !is_denied || writes.is_empty() {
-        let blocking = failures.iter().find(|(reason, _)| *reason != CONTENT_LOST);
-        status.blocked = blocking.map(|(_, message)| message.clone());
-        status.problem = failures.first().map(|(reason, _)| ProjectionProblem {
-            reason: (*reason).to_owned(),
-            message: failures
-                .iter()
-                .map(|(_, message)| message.as_str())
-                .collect::<Vec<_>>()
-                .join("; "),
-        });
+        // Lost content does not block the rollout: the stage is written again at its next turn.
+        let blocking = failures.iter().find(|cause| cause.reason != Reason::ContentLost);
+        status.blocked = blocking.map(|cause| cause.message.clone());
+        status.problem = Cause::combine(&failures).map(to_problem);
     }
     actions.steps.splice(..0, writes);
     if status.problem.is_some() || matches!(phase(&status), RolloutPhase::Failed | RolloutPhase::Blocked) {
@@ -187,10 +181,14 @@ fn try_finish(
 }
 
 /// Records that the content cannot be read or written, which blocks the rollout.
-pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): ProjectionFailure) {
-    status.blocked = Some(message.clone());
-    let reason = reason.to_owned();
-    status.problem = Some(ProjectionProblem { reason, message });
+pub(super) fn record_blocked(status: &mut RolloutStatus, cause: Cause) {
+    status.blocked = Some(cause.message.clone());
+    status.problem = Some(to_problem(cause));
+}
+
+fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
+    let reason = reason.to_string();
+    ProjectionProblem { reason, message }
 }
 
 /// Records whether the API server denied the restart of `workload`.

@@ -26,8 +26,8 @@ use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::History;
 use super::observed::Observed;
 use super::{blame, checks};
-use crate::controllers::config_map::plan::ProjectionFailure;
 use crate::controllers::config_map::short_digest;
+use crate::reason::Cause;
 use crate::rollout_phase::to_revision;
 
 /// After a revert, a stage waits up to this long (or its deadline) for its checks to recover; 5-minute rates are
@@ -51,7 +51,7 @@ pub(super) struct StageTarget<'a> {
     /// Log indexes of changes that reach no pod, and so cannot be blamed.
     pub(super) unprojected: &'a [i64],
     /// Why the stage's `ConfigMap` cannot be written, such as a name conflict.
-    pub(super) write_failure: Option<ProjectionFailure>,
+    pub(super) write_failure: Option<Cause>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -137,7 +137,7 @@ fn validate_workload<'a>(
 ) -> Result<&'a Workload, String> {
     let (name, owner, own_config_map) = (&spec.workloads[index], observed.owner.name_any(), &spec.config_map);
     let invalid = |why: &str| Err(format!("{}.workloads[{index}]: {why}", spec.field));
-    if let Some((_, message)) = &target.write_failure {
+    if let Some(Cause { message, .. }) = &target.write_failure {
         return Err(format!("{}.configMapName: {message}", spec.field));
     }
     let workload = match facts.workloads.get(name) {

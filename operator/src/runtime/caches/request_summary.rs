@@ -5,6 +5,7 @@ mod raw_object;
 
 use std::collections::BTreeMap;
 
+use confman_api::internal::RequestState;
 use confman_crds::PublishRequest;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube::Resource;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 use self::raw_object::RawObject;
+use crate::request_state;
 use crate::runtime::conditions;
 
 /// The fields of a `PublishRequest` that are needed to decide whether and when to reconcile it.
@@ -131,8 +133,7 @@ const TRACKING_KEYS: [&str; 6] = [
 impl RequestSummary {
     /// Whether the request is in a terminal state. A published request may still be undone: see [`Self::undo_until`].
     pub fn is_final(&self) -> bool {
-        let state = self.status.state.as_deref();
-        matches!(state, Some("Published" | "Rejected" | "Withdrawn" | "Superseded"))
+        request_state::parse(self.status.state.as_deref()).is_some_and(RequestState::is_final)
     }
 
     /// Returns the end of the undo window, even if past. `None` if there is no window or the request was undone.

@@ -17,7 +17,7 @@ use super::triggers::Triggers;
 use crate::error::with_causes;
 use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::connect::{self, Reachability};
+use crate::runtime::connect::{self, ClusterClient};
 use crate::runtime::context::{EventSpec, SharedContext};
 use crate::uid_map::Forget as _;
 
@@ -44,9 +44,9 @@ pub(super) struct WatchedCluster {
 pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers, context: &SharedContext) {
     let mut last_id = None;
     loop {
-        let reachability = connect::to_cluster(context, &cluster.names).await;
-        if let Ok(Reachability::Ready(client, id)) = reachability
-            && id == cluster.id
+        let connected = connect::to_cluster(context, &cluster.names).await;
+        if let Ok(Ok(ClusterClient { client, cluster_id, .. })) = connected
+            && cluster_id == cluster.id
         {
             let mut stream = ChangeStream {
                 cluster,

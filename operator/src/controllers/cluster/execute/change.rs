@@ -16,6 +16,7 @@ use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{ExecutionResult, Observed, Operation};
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::reason::Reason;
 use crate::runtime::context::{Context, EventSpec};
 
 /// Part of the API server's error for a claim whose storage class does not allow expansion.
@@ -81,7 +82,8 @@ pub(crate) async fn execute(
         }
         Operation::GrowVolume { claim, size } => {
             if let Some(error) = expand_claim(&claims, claim, size).await? {
-                result.stalled = Some(("VolumesCannotGrow", expansion_denied_message(claim, &error, observed)));
+                result.stalled =
+                    Some(Reason::VolumesCannotGrow.with(expansion_denied_message(claim, &error, observed)));
             }
             None
         }

@@ -3,6 +3,7 @@
 use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{NodeLoss, Observed, Operation, PendingChange, volume_loss_timeout};
 use crate::names::ClusterNames;
+use crate::reason::Reason;
 
 /// Gives a node with a lost volume an empty one, once all other voters are healthy. It rejoins as a new member, which
 /// the leader swaps for the old one. A lost host is only reported, and nothing is replaced without a quorum.
@@ -17,7 +18,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
             let message = format!(
                 "{cause}. If it will not come back, let Kubernetes know, and {pod} starts elsewhere: kubectl delete node {machine}"
             );
-            return Some(PendingChange::new("KubernetesNodeNotReady", Vec::new(), message));
+            return Some(PendingChange::new(Reason::KubernetesNodeNotReady, Vec::new(), message));
         }
         NodeLoss::HostMissing(_) => {
             let names = ClusterNames::for_cluster(&observed.cluster);
@@ -27,11 +28,10 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
                 "{cause}. The volume counts as lost once {pod} has been silent for spec.volumes.lostAfterSeconds ({seconds}). If you \
                  know that it is: kubectl -n {namespace} delete pvc {claim} --wait=false && kubectl -n {namespace} delete pod {pod}"
             );
-            return Some(PendingChange::new("KubernetesNodeMissing", Vec::new(), message));
+            return Some(PendingChange::new(Reason::KubernetesNodeMissing, Vec::new(), message));
         }
         NodeLoss::VolumeLost => {}
     }
-    let reason = "VolumeLost";
     // Do not wait for a voter that has lost its volume too: it can never catch up, and is replaced next.
     let has_volume = |other: usize| !matches!(observed.losses[other], Some(NodeLoss::VolumeLost));
     let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.is_voter(*other));
@@ -39,7 +39,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
     if let Some(unhealthy) = unhealthy.next() {
         let unhealthy = &observed.nodes[unhealthy].pod;
         let message = format!("{cause}; it gets an empty one once {unhealthy} has caught up");
-        return Some(PendingChange::new(reason, Vec::new(), message));
+        return Some(PendingChange::new(Reason::VolumeLost, Vec::new(), message));
     }
     let renew = Operation::RenewVolume {
         pod: pod.clone(),
@@ -48,7 +48,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         removed_node_id: None,
     };
     Some(PendingChange::new(
-        reason,
+        Reason::VolumeLost,
         vec![renew],
         format!("{cause}, and it gets an empty one"),
     ))

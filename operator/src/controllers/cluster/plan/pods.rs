@@ -6,9 +6,7 @@ use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{Observed, ObservedPod, Operation, PendingChange};
 use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
 use crate::controllers::cluster::resources::settings;
-
-/// Condition reason while outdated pods are replaced.
-const ROLLING_UPDATE: &str = "RollingUpdate";
+use crate::reason::Reason;
 
 /// Whether the current pod template has the cluster ID `id`.
 pub(crate) fn template_has_cluster_id(observed: &Observed, id: &str) -> bool {
@@ -64,7 +62,7 @@ pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
         .map(|(ordinal, pod)| replace_operation(observed, *ordinal, pod))
         .collect();
     let message = format!("{} did not run, and is replaced by the new settings", names.join(", "));
-    Some(PendingChange::new(ROLLING_UPDATE, operations, message))
+    Some(PendingChange::new(Reason::RollingUpdate, operations, message))
 }
 
 /// Replaces one outdated pod, if all other voters are healthy. Non-voters go first, and the leader last, after a
@@ -78,7 +76,7 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
     );
     let change = |operations, detail: String| {
         Some(PendingChange::new(
-            ROLLING_UPDATE,
+            Reason::RollingUpdate,
             operations,
             format!("{progress}; {detail}"),
         ))

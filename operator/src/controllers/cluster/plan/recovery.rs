@@ -14,6 +14,7 @@ use crate::controllers::cluster::model::{
     ClusterPhase, Observed, ObservedPod, Operation, PendingChange, Recovery, Step, UNREACHABLE_GRACE_PERIOD,
 };
 use crate::names::{self, ClusterNames};
+use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::EventSpec;
 
@@ -22,11 +23,6 @@ pub(crate) const CONSENT_ANNOTATION: &str = "confman.io/recover-quorum";
 
 /// Condition type: the consent annotation is set but is being ignored.
 const RECOVERY_REFUSED: &str = "RecoveryRefused";
-/// Condition reason: the cluster had quorum when the annotation was set.
-const NOTHING_LOST: &str = "NothingLost";
-const NOTHING_LEFT: &str = "NothingLeft";
-/// Condition reason while a recovery is in progress.
-const RECOVERING: &str = "Recovering";
 
 /// The last known voters, and those of them that still respond.
 struct Survivors<'a> {
@@ -127,24 +123,24 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     {
         return None;
     }
-    let reject = |reason, message: String| Some(ConditionSpec::new(RECOVERY_REFUSED, "True", reason, message));
+    let reject = |reason: Reason, message: String| Some(Cause { reason, message }.condition(RECOVERY_REFUSED, "True"));
     if *consented_id != observed.id {
         let message = format!(
             "the annotation {CONSENT_ANNOTATION} names cluster {consented_id}, and this is {}",
             observed.id
         );
-        return reject("OtherCluster", message);
+        return reject(Reason::OtherCluster, message);
     }
     // A rejection is sticky: a premature consent must not take effect during a brief outage months later.
     let status = observed.cluster.status.as_ref();
-    let was_rejected = |reason: &str| {
+    let was_rejected = |reason: Reason| {
         let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
         conditions.any(|condition| condition.type_ == RECOVERY_REFUSED && condition.reason == reason)
     };
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
     let remove = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT_ANNOTATION}-");
     let survivors = Survivors::from_observed(observed);
-    if was_rejected(NOTHING_LOST)
+    if was_rejected(Reason::NothingLost)
         || has_quorum(&observed.node_statuses)
         || survivors.as_ref().is_some_and(Survivors::is_majority)
     {
@@ -152,15 +148,15 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
             "the cluster had quorum when the annotation {CONSENT_ANNOTATION} was set, so it is ignored. Remove it, and set \
              it again if quorum is lost: {remove}"
         );
-        return reject(NOTHING_LOST, message);
+        return reject(Reason::NothingLost, message);
     }
     // Likewise, consent given while all nodes were down must not pick whichever node happens to return first.
-    if was_rejected(NOTHING_LEFT) || survivors.is_none() {
+    if was_rejected(Reason::NothingLeft) || survivors.is_none() {
         let message = format!(
             "no member with data responded, so the annotation {CONSENT_ANNOTATION} is ignored. Restore a backup into a new \
              cluster (docs/operations/backup-and-recovery.md), or remove it, and set it again once every recoverable member is back: {remove}"
         );
-        return reject(NOTHING_LEFT, message);
+        return reject(Reason::NothingLeft, message);
     }
     None
 }
@@ -205,7 +201,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
         let message = format!(
             "no member is left: {causes}. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
         );
-        return Some(ClusterPhase::Stalled("QuorumLost", message));
+        return Some(ClusterPhase::Stalled(Reason::QuorumLost.with(message)));
     };
     let (pod, id) = (&observed.nodes[source].pod, &observed.id);
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
@@ -215,7 +211,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
          the others had are lost, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
          {CONSENT_ANNOTATION}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
     );
-    Some(ClusterPhase::Stalled("QuorumLost", message))
+    Some(ClusterPhase::Stalled(Reason::QuorumLost.with(message)))
 }
 
 /// Continues a recovery until the new cluster responds, by recreating the source pod with the `recover` init container.
@@ -250,7 +246,7 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
          recover",
         observed.id
     );
-    Some(ClusterPhase::Changing(RECOVERING, message))
+    Some(ClusterPhase::Changing(Reason::Recovering.with(message)))
 }
 
 /// Once the new cluster has a leader, replaces the pods that still run for the lost one, so that they rejoin empty.
@@ -269,7 +265,7 @@ pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingCha
     });
     let operations: Vec<_> = old.map(|(pod, uid)| Operation::ReplacePod { pod, uid }).collect();
     let message = "the other nodes start empty and join".to_owned();
-    (!operations.is_empty()).then(|| PendingChange::new(RECOVERING, operations, message))
+    (!operations.is_empty()).then(|| PendingChange::new(Reason::Recovering, operations, message))
 }
 
 #[cfg(test)]

@@ -3,17 +3,17 @@
 use crate::controllers::cluster::members::{Membership, desired_members};
 use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::names::ClusterNames;
-
-/// Condition reason while members are added or removed.
-const SCALING: &str = "Scaling";
+use crate::reason::Reason;
 
 /// Returns the next scaling step, or `None` if the membership matches the spec or there is no leader.
 pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let desired = desired_members(observed);
     let members = members?;
     let progress = format!("{} of {desired} members vote", members.voter_count());
-    let change =
-        |operations, detail: String| Some(PendingChange::new(SCALING, operations, format!("{progress}; {detail}")));
+    let change = |operations, detail: String| {
+        let message = format!("{progress}; {detail}");
+        Some(PendingChange::new(Reason::Scaling, operations, message))
+    };
     let surplus = (desired..observed.nodes.len()).rev().find_map(|ordinal| {
         let member = members.member_at(ordinal)?;
         Some((observed.nodes[ordinal].pod.clone(), member.node_id.clone()))

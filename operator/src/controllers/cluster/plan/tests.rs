@@ -14,6 +14,7 @@ use crate::controllers::cluster::model::{
 };
 use crate::controllers::cluster::resources::{desired_resources, is_kind, settings, tls};
 use crate::node_client::clients::parse_address_override;
+use crate::reason::{Cause, Reason};
 use crate::runtime::service_accounts::TokenIssuer;
 
 static STORAGE: LazyLock<Storage> = LazyLock::new(Storage::default);
@@ -359,7 +360,10 @@ fn volumes_grow_during_restore() {
     observed.cluster.spec.storage.size = "20Gi".to_owned();
     observed.claims[0] = Some(change::tests::claim("10Gi", Some("10Gi")));
     let plan = plan(&observed);
-    assert!(matches!(plan.phase, ClusterPhase::Forming("Restoring", _)), "{plan:?}");
+    assert!(
+        matches!(&plan.phase, ClusterPhase::Forming(cause) if cause.reason == Reason::Restoring),
+        "{plan:?}"
+    );
     let grow = Operation::GrowVolume {
         claim: "data-demo-0".to_owned(),
         size: "20Gi".to_owned(),
@@ -539,10 +543,10 @@ fn bootstrap_uses_validated_identity_from_spec() {
     assert_eq!(identity.issuers[0].realm, "corp");
 
     let plain = plan_with_issuer("http://login.example.com");
-    let ClusterPhase::Stalled(reason, message) = plain.phase else {
+    let ClusterPhase::Stalled(Cause { reason, message }) = plain.phase else {
         unreachable!("{:?}", plain.phase);
     };
-    assert_eq!((plain.steps.len(), reason), (0, "InvalidSpec"));
+    assert_eq!((plain.steps.len(), reason), (0, Reason::InvalidSpec));
     assert!(
         message.starts_with("spec.identity.issuers[0].url: it must be"),
         "{message}"

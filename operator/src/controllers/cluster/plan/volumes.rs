@@ -6,11 +6,7 @@ use confman_api::internal::NodeStatus;
 use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::controllers::cluster::resources::statefulset;
 use crate::names::ClusterNames;
-
-/// Condition reason while volumes are expanded.
-const VOLUMES_GROW: &str = "VolumesGrow";
-/// Condition reason while the claims of a cluster that is not bootstrapped yet are recreated.
-const VOLUMES_RENEWED: &str = "VolumesRenewed";
+use crate::reason::Reason;
 
 /// Before bootstrap, while the volumes are empty, recreates the claims whose size or class differs from the spec.
 pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
@@ -30,7 +26,7 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
     let message = "the volume claims are being recreated to match spec.storage".to_owned();
     if differs(&template.size, template.storage_class_name.as_ref()) {
         return Some(PendingChange::new(
-            VOLUMES_RENEWED,
+            Reason::VolumesRenewed,
             vec![Operation::RecreateStatefulSet],
             message,
         ));
@@ -46,7 +42,7 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
     let operations: Vec<_> = mismatched
         .filter_map(|ordinal| recreate_volume(observed, ordinal))
         .collect();
-    (!operations.is_empty()).then(|| PendingChange::new(VOLUMES_RENEWED, operations, message))
+    (!operations.is_empty()).then(|| PendingChange::new(Reason::VolumesRenewed, operations, message))
 }
 
 /// Returns the operation that gives a node an empty volume. `None` while its pod is terminating, because the claim may
@@ -69,7 +65,7 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     if template.is_some_and(|template| quantity_bytes(&template.size) < quantity_bytes(desired)) {
         let message = format!("new volumes get {desired}");
         return Some(PendingChange::new(
-            VOLUMES_GROW,
+            Reason::VolumesGrow,
             vec![Operation::RecreateStatefulSet],
             message,
         ));
@@ -97,7 +93,7 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
         return None;
     }
     let message = format!("volumes grow to {desired}: {}", undersized.join(", "));
-    Some(PendingChange::new(VOLUMES_GROW, operations, message))
+    Some(PendingChange::new(Reason::VolumesGrow, operations, message))
 }
 
 /// Parses a Kubernetes quantity into bytes. An `f64` is precise enough for every size that the CRD schema allows.

@@ -14,7 +14,7 @@ use super::*;
 use crate::controllers::request::model::RelayResult;
 use crate::controllers::request::{events, requeue, status};
 use crate::node_client::result_cache::CachedResults;
-use crate::runtime::connect::NAMESPACE_MISSING;
+use crate::reason::{Cause, Reason};
 
 const DIGEST: &str = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
 
@@ -179,8 +179,8 @@ fn describe_plan(observed: &Observed) -> String {
     };
     match plan(observed) {
         Plan::Deleting => "nothing".to_owned(),
-        Plan::Wait(reason, _) => format!("wait: {reason}"),
-        Plan::Stall(reason, message) => format!("stall: {reason}: {message}"),
+        Plan::Wait(Cause { reason, .. }) => format!("wait: {reason}"),
+        Plan::Stall(Cause { reason, message }) => format!("stall: {reason}: {message}"),
         Plan::Submit(command) => format!("submit {}", command.request_id),
         Plan::Relay(relays) => format!("[{}]", relays.iter().map(relay).collect::<Vec<_>>().join(", ")),
     }
@@ -217,7 +217,10 @@ fn planned_commands_match_snapshot_for_each_case() {
     let situations = vec![
         (
             "cluster missing",
-            observed(&[], RequestLookup::Unavailable("ClusterMissing", String::new())),
+            observed(
+                &[],
+                RequestLookup::Unavailable(Reason::ClusterMissing.with(String::new())),
+            ),
         ),
         ("unknown", observed(&[], RequestLookup::NotSubmitted)),
         ("no stamp", bare),
@@ -455,7 +458,10 @@ fn describe_status(observed: &Observed) -> String {
 
 #[test]
 fn unreachable_cluster_keeps_last_status() {
-    let mut observed = observed(&[], RequestLookup::Unavailable("ClusterUnavailable", String::new()));
+    let mut observed = observed(
+        &[],
+        RequestLookup::Unavailable(Reason::ClusterUnavailable.with(String::new())),
+    );
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
     let next_status =
         |observed: &Observed| status::compute_status(observed, &plan(observed), &RelayResult::default(), &now);
@@ -468,12 +474,12 @@ fn unreachable_cluster_keeps_last_status() {
     }
     assert_eq!(next_status(&observed), None);
     // A deleted namespace is different: the request can no longer be reviewed here, and tools must not wait for it.
-    observed.view = RequestLookup::Unavailable(NAMESPACE_MISSING, "there is no ConfigNamespace payments".to_owned());
+    observed.view = RequestLookup::Unavailable(Reason::NamespaceMissing.with("there is no ConfigNamespace payments"));
     let status = next_status(&observed).expect("it says so");
     assert_eq!(status.state.as_deref(), Some("PendingReview"));
     let condition = status.conditions.iter().find(|condition| condition.type_ == "Approved");
     assert!(
-        condition.is_some_and(|condition| condition.reason == NAMESPACE_MISSING),
+        condition.is_some_and(|condition| condition.reason == "NamespaceMissing"),
         "{status:?}"
     );
     if let Some(status) = &mut observed.object.status {

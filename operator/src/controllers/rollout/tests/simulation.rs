@@ -19,6 +19,7 @@ use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Wor
 use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
 use crate::controllers::rollout::{blame, watch};
+use crate::reason::Reason;
 use crate::rollout_phase::{last_good_revision, to_revision};
 use crate::runtime::prometheus::Query;
 
@@ -270,7 +271,7 @@ impl World {
             stages: &self.stages,
             bake: self.bake,
             live: self.live(),
-            render_failure: self.is_too_large.then(|| ("TooLarge", "over 1 MiB".to_owned())),
+            render_failure: self.is_too_large.then(|| Reason::TooLarge.with("over 1 MiB")),
             stored: self.status.clone(),
             publications: self.publications(self.status.as_ref().map_or(i64::MAX, last_good_revision)),
             config_maps: self.config_maps.clone(),

@@ -139,7 +139,12 @@ fn describe_changes(observed: &Observed) -> String {
     };
     let change = |change: &PendingChange| {
         let operations: Vec<_> = change.operations.iter().map(operation).collect();
-        format!("[{}] {}: {}", operations.join(", "), change.reason, change.message)
+        format!(
+            "[{}] {}: {}",
+            operations.join(", "),
+            change.cause.reason,
+            change.cause.message
+        )
     };
     let changes: Vec<_> = pending_changes(observed).iter().map(change).collect();
     if changes.is_empty() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::*;
 use crate::controllers::cluster::model::NodeLoss;
 use crate::controllers::cluster::plan::change::tests::{claim, modified, running_cluster};
+use crate::reason::Cause;
 use crate::runtime::conditions;
 
 /// Returns a three-member cluster in which the given nodes have been unreachable for a minute.
@@ -58,7 +59,7 @@ fn permanent_quorum_loss_is_reported_with_instructions() {
     let lines = situations
         .into_iter()
         .map(|(name, observed)| match quorum_loss_phase(&observed) {
-            Some(ClusterPhase::Stalled(reason, message)) => format!("{name}: {reason}: {message}"),
+            Some(ClusterPhase::Stalled(Cause { reason, message })) => format!("{name}: {reason}: {message}"),
             other => format!("{name}: {other:?}"),
         });
     insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"));
@@ -87,7 +88,7 @@ fn consent_applies_only_during_this_clusters_quorum_loss() {
     });
     let early = with_consent(running_cluster(3, 3), "cluster-1");
     let rejection = rejection_condition(&early).map(|condition| (condition.type_, condition.reason));
-    assert_eq!(rejection, Some((RECOVERY_REFUSED, NOTHING_LOST.to_owned())));
+    assert_eq!(rejection, Some((RECOVERY_REFUSED, "NothingLost".to_owned())));
     let months_later = modified(with_consent(with_lost_volumes(&[1, 2]), "cluster-1"), |observed| {
         let status = observed.cluster.status.as_mut().expect("a status");
         status.conditions = conditions::merge(&[], rejection_condition(&early).as_slice(), None, &conditions::now());

@@ -1,0 +1,87 @@
+//! The reason codes of status conditions, and the messages that go with them. Tools match on the codes, so a variant
+//! is never renamed.
+
+/// The `reason` of a condition, written as the name of the variant.
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
+#[rustfmt::skip]
+pub(crate) enum Reason {
+    // Several kinds of object.
+    AdmissionNotEnforced, AdmissionUnavailable, AlreadyPublished, ChangedElsewhere, ClusterMissing, ClusterNotReady,
+    ClusterUnavailable, ClusterVersionTooOld, Forbidden, Frozen, InvalidSpec, InvalidStamp, NameTaken, NamespaceMissing,
+    NamespaceNotReady, NotStamped, Outdated, Published, Rejected, Superseded, WaitingForReviews, Withdrawn,
+    // `ConfmanCluster`.
+    Adopting, ApiKeysSecretMissing, AsInstalled, AuthorityMismatch, AuthorityMissing, Bootstrapping, CertManagerMissing,
+    CertificatePending, CertificateSecretMissing, DamagedSecret, Deleting, EncryptionKeySecretMissing,
+    EncryptionKeysNotInUse, Enforced, Expired, ExpiresSoon, Failed, Invalid, InvalidTime, KubernetesNodeMissing,
+    KubernetesNodeNotReady, LegacyRules, NoQuorum, NodesCannotStart, NodesMissing, NodesStarting, NoneYet,
+    NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
+    PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
+    StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed,
+    // `ConfigNamespace`, with its projections and webhooks.
+    AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
+    NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
+    SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
+    ValuesHold, ValuesTooOld, WriteDenied,
+    // `PublishRequest`.
+    AlreadyApplied, OfAnotherCluster, Submitted, Unreadable, ValueChangedSince, WaitingForPublisher,
+    // `ConfigSet`.
+    Drifted, KeyClaimedTwice, NotPruned, PrunesClaimedKey, Submitting,
+    // The `Delivered` condition; `DeliveryReason` ranks them.
+    NotProjected, Delivered, PartlyProjected, Untested, CrashLooping, Queued, Baking, Soaking, RollingOut,
+    RolloutBlocked, RolloutFailed, Replaced, Undone,
+    // Rejections by the nodes that the operator acts on.
+    NewerClusterVersion, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey, ValidationFailed,
+    /// Any other code, from a node or a stored status. Only parsing creates it, so it never holds one of those above.
+    #[strum(default)]
+    Other(String),
+}
+
+impl Reason {
+    pub(crate) fn with(&self, message: impl Into<String>) -> Cause {
+        let (reason, message) = (self.clone(), message.into());
+        Cause { reason, message }
+    }
+}
+
+/// Compares a stored code.
+impl PartialEq<Reason> for String {
+    fn eq(&self, reason: &Reason) -> bool {
+        Reason::from(self.as_str()) == *reason
+    }
+}
+
+/// Why an object is in its state. `runtime::conditions` turns this into conditions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Cause {
+    pub reason: Reason,
+    /// For people; includes the fix if a user must act.
+    pub message: String,
+}
+
+impl Cause {
+    /// For a `code` that is known only at run time, such as a node's rejection.
+    pub(crate) fn from_code(code: &str, message: impl Into<String>) -> Self {
+        Reason::from(code).with(message)
+    }
+
+    /// Returns the reason of the first cause with the messages of all, since a condition has only one reason.
+    pub(crate) fn combine<'a>(causes: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
+        let mut causes = causes.into_iter().peekable();
+        let first = *causes.peek()?;
+        let messages: Vec<_> = causes.map(|cause| cause.message.as_str()).collect();
+        Some(first.reason.with(messages.join("; ")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn known_and_unknown_codes_are_written_as_read() {
+        assert_eq!(Reason::from("InvalidStamp"), Reason::InvalidStamp);
+        for code in ["InvalidStamp", "SelfApproval", "Other", ""] {
+            assert_eq!(Reason::from(code).to_string(), code);
+        }
+    }
+}
