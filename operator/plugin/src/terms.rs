@@ -1,6 +1,7 @@
 //! The options for a request's undo window and schedule.
 
 use confman_api::ids::{Period, Timestamp};
+use confman_api::publish_request::Terms;
 use serde_json::{Value, json};
 
 /// The terms of a request, which reviewers approve together with its values.
@@ -24,6 +25,26 @@ impl TermOptions {
         spec["undoWindow"] = json!(self.undo_window);
         spec["autoUndo"] = json!(self.auto_undo);
         spec["publishAt"] = json!(self.publish_at);
+    }
+}
+
+impl From<TermOptions> for Terms {
+    fn from(options: TermOptions) -> Self {
+        Self {
+            undo_window: options.undo_window,
+            auto_undo: options.auto_undo,
+            publish_at: options.publish_at,
+        }
+    }
+}
+
+impl From<Terms> for TermOptions {
+    fn from(terms: Terms) -> Self {
+        Self {
+            undo_window: terms.undo_window,
+            auto_undo: terms.auto_undo,
+            publish_at: terms.publish_at,
+        }
     }
 }
 

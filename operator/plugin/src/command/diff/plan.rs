@@ -235,10 +235,7 @@ async fn plan_on_nodes(
     let body = ChangeSetBody {
         changes: Some(changes.into_iter().map(change_body).collect()),
         expected_revision: spec.expected_revision,
-        undo_window: spec.terms.undo_window,
-        auto_undo: spec.terms.auto_undo,
-        publish_at: spec.terms.publish_at,
-        ..ChangeSetBody::new(path)
+        ..ChangeSetBody::new(path).with_terms(spec.terms)
     };
     nodes.client.plan_change_set(&body).await.map(Some)
 }
@@ -264,7 +261,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
         planned.notes.clear();
         return;
     }
-    let terms = translate::terms::describe(translate::terms::from_view(&request));
+    let terms = translate::terms::describe(request.terms());
     planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
     let review = request.review.as_ref();
     let waiting = review.and_then(|review| review.waiting.as_ref());
