@@ -21,7 +21,7 @@ impl ViewEffect {
     }
 
     /// Approvals required for a change of this namespace's values; 0 if direct writes are allowed.
-    pub(crate) fn required_approvals(&self) -> u8 {
+    pub fn required_approvals(&self) -> u8 {
         let workflow = self.workflow();
         if workflow.require_approval {
             workflow.min_approvers
