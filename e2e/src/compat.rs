@@ -15,7 +15,7 @@ pub(crate) mod chaos_network { pub use crate::chaos::network::{PartitionMode as 
 pub(crate) mod chaos_oracle { pub use crate::chaos::oracle::{CheckResult as Judgement, FinalState as Record, StoredVersion as Change, ViolationKind as Broken, check_history as judge}; }
 pub(crate) mod chaos_watchers { pub use crate::chaos::watchers::ReceivedEvents as Heard; }
 pub(crate) mod harness_console { pub use crate::harness::console::{PollResult as Look, format_duration as seconds}; }
-pub(crate) mod harness_helm { pub use crate::harness::helm::{CONFMAN_CHART as CONFMAN, CRDS_CHART as KINDS}; }
+pub(crate) mod harness_helm { pub use crate::harness::helm::{CONFMAN_CHART as CONFMAN, CRDS_CHART as KINDS}; pub const RELEASED: [&str; 2] = ["e2e/testdata/0.1.0/confman-crds-0.1.0.tgz", "e2e/testdata/0.1.0/confman-0.1.0.tgz"]; }
 pub(crate) mod harness_images { pub use crate::harness::images::{copy_manifest as copy, pushed_image_replacements as pushed, role_subject as subject, tag_with_digest as tagged}; }
 pub(crate) mod harness_kubectl { pub use crate::harness::kubectl::check_condition as is_true; }
 pub(crate) mod harness_kubernetes { pub use crate::harness::kubernetes::{INSTALL_MANIFEST as INSTALL, SYSTEM_NAMESPACE as SYSTEM}; }
@@ -69,9 +69,10 @@ mod methods {
     use std::time::Duration;
 
     impl ActiveBackgroundFault {
-        pub fn beside(kind: FaultKind, injector: &mut FaultInjector<'_>) -> anyhow::Result<Option<Self>> { Self::maybe_start(kind, injector) }
+        pub fn beside(kind: FaultKind, injector: &mut FaultInjector<'_>) -> anyhow::Result<Option<Self>> { Self::maybe_start(kind, &injector.tally, injector.cluster, &mut injector.random) }
     }
     impl Cluster {
+        pub async fn start(count: usize, _: Option<&'static str>, (dir, logs): (&Path, &Path)) -> anyhow::Result<Self> { Self::launch(count, dir, logs).await }
         pub fn all(&self) -> std::ops::Range<usize> { self.node_indices() }
         pub fn people(&self) -> &TokenIssuer { self.token_issuer() }
         pub fn http(&self) -> Vec<String> { self.http_addresses() }

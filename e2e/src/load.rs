@@ -14,6 +14,7 @@ pub mod http2;
 pub mod large_state;
 pub mod memory;
 pub mod namespaces;
+mod options;
 pub mod pages;
 pub mod plot;
 pub mod pods;

@@ -1,12 +1,33 @@
 //! Background faults (slow link, slow disk, clock skew) that stay active while another fault is injected.
 
 use std::fmt;
+use std::time::Duration;
 
-use super::fault::FaultKind;
-use super::injector::{FaultInjector, SLOW_SYNC_DELAY, random_clock_step};
+use super::cluster::Cluster;
+use super::fault::{FaultKind, FaultTally};
 use super::network::Network;
+use super::random::Random;
 use super::tracer::Tracer;
 pub use crate::compat::chaos_background_fault::*;
+
+/// Clock offsets range from the minimum to the maximum; the unset offset simulates a machine whose clock was never set.
+pub(super) const MIN_CLOCK_STEP_SECS: i64 = 60;
+const MAX_CLOCK_STEP_SECS: i64 = 7_200;
+const UNSET_CLOCK_OFFSET_SECS: i64 = 5 * 365 * 86_400;
+/// Latency that the slow disk adds to each sync.
+pub(super) const SLOW_SYNC_DELAY: Duration = Duration::from_millis(200);
+
+/// Returns a random clock offset in seconds, positive or negative.
+pub(super) fn random_clock_step(random: &mut Random) -> i64 {
+    let range = u64::try_from(MAX_CLOCK_STEP_SECS - MIN_CLOCK_STEP_SECS).unwrap_or(1);
+    let step = MIN_CLOCK_STEP_SECS + i64::try_from(random.below(range)).unwrap_or(0);
+    let step = if random.chance(30) {
+        step + UNSET_CLOCK_OFFSET_SECS
+    } else {
+        step
+    };
+    if random.chance(50) { step } else { -step }
+}
 
 /// The faults that can run in the background. Variant names appear in the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,28 +69,30 @@ pub struct ActiveBackgroundFault {
 impl ActiveBackgroundFault {
     /// With a probability of 50%, starts a background fault on a random node. Picks among the run's fault kinds that
     /// are compatible with `kind`.
-    pub fn maybe_start(kind: FaultKind, injector: &mut FaultInjector<'_>) -> anyhow::Result<Option<Self>> {
-        let is_enabled = |fault: &BackgroundFault| injector.tally.kinds().any(|enabled| enabled == fault.kind());
+    pub fn maybe_start(
+        kind: FaultKind,
+        tally: &FaultTally,
+        cluster: &mut Cluster,
+        random: &mut Random,
+    ) -> anyhow::Result<Option<Self>> {
+        let is_enabled = |fault: &BackgroundFault| tally.kinds().any(|enabled| enabled == fault.kind());
         let fault = BackgroundFault::ALL
             .into_iter()
             .filter(|fault| fault.is_compatible_with(kind));
         let fault: Vec<BackgroundFault> = fault.filter(is_enabled).collect();
-        if fault.is_empty() || injector.random.chance(50) {
+        if fault.is_empty() || random.chance(50) {
             return Ok(None);
         }
-        let fault = fault[injector.random.index(fault.len())];
-        let node = injector.random.index(injector.cluster.node_indices().len());
+        let fault = fault[random.index(fault.len())];
+        let node = random.index(cluster.node_indices().len());
         let mut tracer = None;
         match fault {
             BackgroundFault::SlowLink => Network::slow_down(node)?,
             BackgroundFault::SlowSync => {
-                let logs = injector.cluster.logs().to_owned();
-                tracer = Some(Tracer::delay(injector.cluster.process(node)?, SLOW_SYNC_DELAY, &logs)?);
+                let logs = cluster.logs().to_owned();
+                tracer = Some(Tracer::delay(cluster.process(node)?, SLOW_SYNC_DELAY, &logs)?);
             }
-            BackgroundFault::WrongClock => {
-                let step = random_clock_step(&mut injector.random);
-                injector.cluster.set_clock(node, step)?;
-            }
+            BackgroundFault::WrongClock => cluster.set_clock(node, random_clock_step(random))?,
         }
         Ok(Some(Self {
             fault,

@@ -60,9 +60,8 @@ struct Node {
 }
 
 impl Cluster {
-    /// Starts `count` nodes with their files in `dir` and their logs in `logs`, and waits until all are ready. The
-    /// second parameter is deprecated and ignored: a mutation is compiled into the node.
-    pub async fn start(count: usize, _: Option<&'static str>, (dir, logs): (&Path, &Path)) -> anyhow::Result<Self> {
+    /// Starts `count` nodes with their files in `dir` and their logs in `logs`, and waits until all are ready.
+    pub async fn launch(count: usize, dir: &Path, logs: &Path) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(dir)?;
         let network = Network::create(count)?;
         let node_addresses = |node| Addresses::new(node_ip(node), DEFAULT_PORTS);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 
 use super::availability::FaultSpan;
-use super::background_fault::ActiveBackgroundFault;
+use super::background_fault::{ActiveBackgroundFault, MIN_CLOCK_STEP_SECS, SLOW_SYNC_DELAY, random_clock_step};
 use super::cluster::Cluster;
 use super::fault::{FaultKind, FaultTally};
 use super::history::{Operation, Outcome, Recorder};
@@ -23,12 +23,6 @@ const EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
 const SLOW_RESPONSE_THRESHOLD: Duration = Duration::from_millis(700);
 /// A node must exit within this time after a failed sync.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// Clock offsets range from the minimum to the maximum; the unset offset simulates a machine whose clock was never set.
-const MIN_CLOCK_STEP_SECS: i64 = 60;
-const MAX_CLOCK_STEP_SECS: i64 = 7_200;
-const UNSET_CLOCK_OFFSET_SECS: i64 = 5 * 365 * 86_400;
-/// Latency that the slow disk adds to each sync.
-pub(super) const SLOW_SYNC_DELAY: Duration = Duration::from_millis(200);
 
 /// Injects faults into a cluster; the "nemesis" in Jepsen's terms.
 pub struct FaultInjector<'c> {
@@ -62,24 +56,12 @@ enum Evidence {
     StorageFull(Duration),
 }
 
-/// Returns a random clock offset in seconds, positive or negative.
-pub(super) fn random_clock_step(random: &mut Random) -> i64 {
-    let range = u64::try_from(MAX_CLOCK_STEP_SECS - MIN_CLOCK_STEP_SECS).unwrap_or(1);
-    let step = MIN_CLOCK_STEP_SECS + i64::try_from(random.below(range)).unwrap_or(0);
-    let step = if random.chance(30) {
-        step + UNSET_CLOCK_OFFSET_SECS
-    } else {
-        step
-    };
-    if random.chance(50) { step } else { -step }
-}
-
 impl FaultInjector<'_> {
     /// Injects one fault, then lets the cluster recover fully or partly.
     pub async fn inject_and_recover(&mut self, kind: FaultKind) -> anyhow::Result<()> {
         let started = Instant::now();
         let background_fault = if self.in_pairs {
-            ActiveBackgroundFault::maybe_start(kind, self)?
+            ActiveBackgroundFault::maybe_start(kind, &self.tally, self.cluster, &mut self.random)?
         } else {
             None
         };

@@ -87,7 +87,7 @@ pub async fn run(plan: &Plan, dir: &Path) -> anyhow::Result<Report> {
 async fn run_and_check(plan: &Plan, data: &Path, logs: &Path) -> anyhow::Result<Report> {
     let started = Instant::now();
     let random = Random::new(plan.seed);
-    let mut cluster = Cluster::start(plan.nodes, None, (data, logs)).await?;
+    let mut cluster = Cluster::launch(plan.nodes, data, logs).await?;
     let monitor = Monitor::start(&cluster);
     let watchers = Watchers::start(&cluster, &random).await?;
     let recorder = Recorder::start();

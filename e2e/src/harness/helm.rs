@@ -14,12 +14,6 @@ use crate::harness::repository_root;
 pub const CRDS_CHART: &str = "charts/confman-crds";
 /// Path of the chart of the operator and admission, relative to the repository root.
 pub const CONFMAN_CHART: &str = "charts/confman";
-/// Unused; part of the API of release 0.2.0. See [`Release::charts`](super::release::Release::charts).
-#[doc(hidden)]
-pub const RELEASED: [&str; 2] = [
-    "e2e/testdata/0.1.0/confman-crds-0.1.0.tgz",
-    "e2e/testdata/0.1.0/confman-0.1.0.tgz",
-];
 
 /// A Helm CLI bound to one Kubernetes cluster.
 #[derive(Clone, Debug, Default)]

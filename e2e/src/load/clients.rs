@@ -2,11 +2,11 @@
 
 use anyhow::Context as _;
 
-use super::compare::{FILL_CLIENTS, LoadOptions, Target, fill_plan};
 use super::drive::drive;
 use super::http::{ConfmanClient, Operation, RequestGenerator};
 use super::http2::{Http2Client, SharedConnection};
 use super::namespaces::{self, DIRECT_NAMESPACE};
+use super::options::{FILL_CLIENTS, LoadOptions, Target, fill_plan};
 use super::publish::PublishClient;
 use super::{Workload, etcd};
 

@@ -73,12 +73,12 @@ pub async fn measure(
     ));
     let others = nodes.http.iter().enumerate().filter(|(node, _)| *node != follower);
     let survivors: Vec<String> = others.map(|(_, address)| address.clone()).collect();
-    let load = (survivors.as_slice(), nodes.api_key.clone(), rate);
-    let (snapshots, writes_during_snapshots) =
-        with_background_writes(&load, async || take_snapshots(&nodes, leader).await).await?;
+    let api_key = nodes.api_key.clone();
+    let snapshot = async || take_snapshots(&nodes, leader).await;
+    let (snapshots, writes_during_snapshots) = with_background_writes(&survivors, &api_key, rate, snapshot).await?;
     progress(&format!("snapshots took {snapshots:.2?}"));
-    let (join_time, writes_during_join) =
-        with_background_writes(&load, async || replace_member(&mut nodes, leader, follower).await).await?;
+    let join = async || replace_member(&mut nodes, leader, follower).await;
+    let (join_time, writes_during_join) = with_background_writes(&survivors, &api_key, rate, join).await?;
     progress(&format!("the new member was complete after {join_time:.1?}"));
     let after = status(&nodes, leader).await?;
     Ok(LargeStateReport {
@@ -199,12 +199,11 @@ async fn fill(nodes: &LocalNodes, bytes: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The node addresses, the API key, and writes per second.
-type BackgroundLoad<'a> = (&'a [String], String, u32);
-
 /// Runs `work` under the background load, and returns the results of both.
 async fn with_background_writes<T>(
-    (addresses, api_key, rate): &BackgroundLoad<'_>,
+    addresses: &[String],
+    api_key: &str,
+    rate: u32,
     work: impl AsyncFnOnce() -> anyhow::Result<T>,
 ) -> anyhow::Result<(T, Measurement)> {
     let is_done = AtomicBool::new(false);
@@ -225,7 +224,7 @@ async fn with_background_writes<T>(
                 clients.push(ConfmanClient::open(address, RequestGenerator::new(api_key, "/", WORK)).await?);
             }
             let plan = Plan {
-                rate: Some(*rate),
+                rate: Some(rate),
                 ..Plan::fixed_count(CLIENTS, u64::MAX, ROUND_DURATION)
             };
             let round = drive(plan, clients, sequence).await?;

@@ -30,7 +30,7 @@ const REPLICAS: usize = 2;
 static SERVING: OnceCell<()> = OnceCell::const_new();
 
 /// Installs the manifests on first use, and waits until admission is serving.
-pub async fn ensure_serving() {
+pub(crate) async fn ensure_serving() {
     SERVING.get_or_init(start).await;
 }
 

@@ -6,7 +6,6 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::case::{Case, Change, GOOD, is_condition_true};
-use super::manifests::KEY;
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::{condition, text_at};
 
@@ -138,35 +137,6 @@ impl Case<'_> {
         Ok(())
     }
 
-    pub(super) fn await_config_map(&self, name: &str, mode: &str) -> anyhow::Result<()> {
-        self.wait_until(&format!("{KEY}={mode}"), "configmap", name, |map| {
-            map["data"][KEY] == mode
-        })
-        .map(drop)
-    }
-
-    /// Waits until a workload has exactly its desired replicas, all ready and reporting `mode`.
-    pub(super) fn await_pods(&self, workload: &str, mode: &str) -> anyhow::Result<()> {
-        self.wait(&format!("the pods of {workload} to run {mode:?}"), || {
-            let owners = ["deployment", "statefulset"].map(|kind| self.watcher.get(kind, workload));
-            let replicas = owners.iter().find_map(|owner| owner["spec"]["replicas"].as_u64());
-            let pods = self.pods(workload);
-            let ready = pods.iter().filter(|pod| is_serving(pod)).count();
-            if ready < pods.len() || replicas != Some(ready as u64) {
-                return Ok(PollResult::NotYet(format!("{ready} of {} pods are ready", pods.len())));
-            }
-            for pod in &pods {
-                let found = self.http_get(pod, "/mode").unwrap_or_else(|error| error.to_string());
-                if found != mode {
-                    // Back off: each request starts a `kubectl` process.
-                    std::thread::sleep(Duration::from_secs(2));
-                    return Ok(PollResult::NotYet(found));
-                }
-            }
-            Ok(PollResult::Found(()))
-        })
-    }
-
     pub(super) fn main_version(&self) -> StageVersion {
         StageVersion {
             generation: self.watcher.get("deployment", self.name)["metadata"]["generation"].clone(),
@@ -207,12 +177,6 @@ pub(super) fn reason_and_message<'a>(object: &'a Value, kind: &str) -> (&'a str,
     condition(object, kind).map_or(("", ""), |found| {
         (text_at(found, "/reason"), text_at(found, "/message"))
     })
-}
-
-/// Whether a pod is ready and not terminating.
-pub(super) fn is_serving(pod: &Value) -> bool {
-    let is_ready = condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True");
-    is_ready && pod["metadata"]["deletionTimestamp"].is_null()
 }
 
 pub(super) fn ensure_contains(what: &str, text: &str, expected: &[&str]) -> anyhow::Result<()> {

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::CaseFn;
-use super::manifests::{self, Application, CASE_LABEL, WORKLOAD_LABEL};
+use super::manifests::{self, Application, CASE_LABEL, KEY, WORKLOAD_LABEL};
 use super::prometheus::Prometheus;
 use crate::harness::console::{PollResult, format_duration};
 use crate::harness::kubectl::{check_condition, condition, text_at};
@@ -306,6 +306,41 @@ impl<'a> Case<'a> {
         }
         parts.join("\n")
     }
+
+    pub(super) fn await_config_map(&self, name: &str, mode: &str) -> anyhow::Result<()> {
+        self.wait_until(&format!("{KEY}={mode}"), "configmap", name, |map| {
+            map["data"][KEY] == mode
+        })
+        .map(drop)
+    }
+
+    /// Waits until a workload has exactly its desired replicas, all ready and reporting `mode`.
+    pub(super) fn await_pods(&self, workload: &str, mode: &str) -> anyhow::Result<()> {
+        self.wait(&format!("the pods of {workload} to run {mode:?}"), || {
+            let owners = ["deployment", "statefulset"].map(|kind| self.watcher.get(kind, workload));
+            let replicas = owners.iter().find_map(|owner| owner["spec"]["replicas"].as_u64());
+            let pods = self.pods(workload);
+            let ready = pods.iter().filter(|pod| is_serving(pod)).count();
+            if ready < pods.len() || replicas != Some(ready as u64) {
+                return Ok(PollResult::NotYet(format!("{ready} of {} pods are ready", pods.len())));
+            }
+            for pod in &pods {
+                let found = self.http_get(pod, "/mode").unwrap_or_else(|error| error.to_string());
+                if found != mode {
+                    // Back off: each request starts a `kubectl` process.
+                    std::thread::sleep(Duration::from_secs(2));
+                    return Ok(PollResult::NotYet(found));
+                }
+            }
+            Ok(PollResult::Found(()))
+        })
+    }
+}
+
+/// Whether a pod is ready and not terminating.
+pub(super) fn is_serving(pod: &Value) -> bool {
+    let is_ready = condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True");
+    is_ready && pod["metadata"]["deletionTimestamp"].is_null()
 }
 
 /// Whether the condition `kind` is true for the object's current generation.

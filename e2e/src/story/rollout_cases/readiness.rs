@@ -6,8 +6,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::assertions::is_serving;
-use super::case::{ALSO_GOOD, Case};
+use super::case::{ALSO_GOOD, Case, is_serving};
 use super::manifests::{Application, CONTAINER};
 use crate::harness::console::format_duration;
 use crate::harness::kubectl::{condition, text_at};

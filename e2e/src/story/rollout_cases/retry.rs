@@ -5,8 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::json;
 
-use super::assertions::is_serving;
-use super::case::{Case, GOOD};
+use super::case::{Case, GOOD, is_serving};
 use super::manifests::{Application, KEY};
 use crate::harness::kubectl::text_at;
 
