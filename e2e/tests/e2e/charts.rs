@@ -80,18 +80,15 @@ fn helm_lint_reports_no_warnings() -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Renders the main chart in the system namespace, with one `--set` or `--values` option.
+fn render_chart(option: &str, value: &str) -> anyhow::Result<String> {
+    let template = ["template", "confman", CONFMAN_CHART, "--namespace", SYSTEM_NAMESPACE];
+    Helm::default().run_silently(&[&template[..], &[option, value]].concat())
+}
+
 #[test]
 fn custom_labels_apply_to_every_object() -> anyhow::Result<()> {
-    let render = [
-        "template",
-        "confman",
-        CONFMAN_CHART,
-        "--namespace",
-        SYSTEM_NAMESPACE,
-        "--values",
-        ALL_OPTIONS_VALUES,
-    ];
-    let rendered = Helm::default().run_silently(&render)?;
+    let rendered = render_chart("--values", ALL_OPTIONS_VALUES)?;
     let without = rendered
         .split("\n---\n")
         .find(|object| object.contains("\nkind: ") && !object.contains("example.com/cost-centre"));
@@ -103,15 +100,7 @@ fn custom_labels_apply_to_every_object() -> anyhow::Result<()> {
 fn every_pod_selects_image_architecture() -> anyhow::Result<()> {
     let values = "image.architecture=arm64,nodeSelector.pool=a,cluster.create=true,cluster.admins={ada,bob},\
                   cluster.spec.placement.nodeSelector.pool=a";
-    let rendered = Helm::default().run_silently(&[
-        "template",
-        "confman",
-        CONFMAN_CHART,
-        "--namespace",
-        SYSTEM_NAMESPACE,
-        "--set",
-        values,
-    ])?;
+    let rendered = render_chart("--set", values)?;
     let mut selectors = Vec::new();
     for document in rendered.split("\n---\n") {
         let object: Value = serde_yaml::from_str(document)?;
@@ -173,16 +162,7 @@ fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
         ("serviceMonitor.interval=30", "/serviceMonitor/interval"),
     ];
     for (value, expected) in cases {
-        let render = [
-            "template",
-            "confman",
-            CONFMAN_CHART,
-            "--namespace",
-            SYSTEM_NAMESPACE,
-            "--set",
-            value,
-        ];
-        let result = Helm::default().run_silently(&render);
+        let result = render_chart("--set", value);
         let message = result.err().with_context(|| format!("{value} was taken"))?.to_string();
         anyhow::ensure!(message.contains(expected), "{value}: {message}");
     }
@@ -192,15 +172,7 @@ fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
 #[test]
 fn network_policy_allows_expected_peers_and_is_probed() -> anyhow::Result<()> {
     let values = "networkPolicy.enabled=true,networkPolicy.konnectivity=true";
-    let rendered = Helm::default().run_silently(&[
-        "template",
-        "confman",
-        CONFMAN_CHART,
-        "--namespace",
-        SYSTEM_NAMESPACE,
-        "--set",
-        values,
-    ])?;
+    let rendered = render_chart("--set", values)?;
     let words = rendered.split_whitespace().collect::<Vec<_>>().join(" ");
     let agents = "- namespaceSelector: matchLabels: kubernetes.io/metadata.name: kube-system podSelector: matchLabels:";
     for expected in [

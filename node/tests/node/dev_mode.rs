@@ -1,7 +1,7 @@
 //! Tests `confman-node dev`: the commands that it prints work, and it cleans up its temporary data.
 
 use std::io::{BufRead as _, BufReader};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use confman_launcher::processes::Process;
@@ -31,7 +31,22 @@ impl DevBanner {
     }
 }
 
-pub(crate) fn read_banner(process: &mut Process) -> DevBanner {
+/// Returns the command that runs a dev-mode node on a free port.
+pub(crate) fn dev_command() -> Command {
+    let mut command = Command::new(NODE_BINARY);
+    command.args(["dev", "--port", "0"]);
+    command
+}
+
+/// Starts `command` with its log in `dir/log`, and reads its banner.
+pub(crate) fn start_dev(mut command: Command, dir: &Path) -> (Process, DevBanner) {
+    command.stdout(Stdio::piped());
+    let mut process = Process::spawn(command, &dir.join("log"));
+    let banner = read_banner(&mut process);
+    (process, banner)
+}
+
+fn read_banner(process: &mut Process) -> DevBanner {
     let out = process.take_stdout().expect("standard output is a pipe");
     let mut lines = BufReader::new(out).lines().map(|line| line.expect("text"));
     let first = lines.next().expect("a first line");
@@ -63,10 +78,7 @@ pub(crate) fn read_banner(process: &mut Process) -> DevBanner {
 #[tokio::test(flavor = "multi_thread")]
 async fn dev_mode_serves_values_and_removes_temporary_data() {
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(NODE_BINARY);
-    command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::spawn(command, &dir.path().join("log"));
-    let banner = read_banner(&mut process);
+    let (mut process, banner) = start_dev(dev_command(), dir.path());
 
     let url = format!("{}/api/v1/config/greeting", banner.url);
     let request = HttpRequest::new(Method::PUT, url.clone(), Some(&banner.key)).body("application/json", "\"hello\"");
@@ -116,10 +128,7 @@ fn quickstart_script() -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn quickstart_script_drafts_publishes_and_rolls_back() {
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(NODE_BINARY);
-    command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::spawn(command, &dir.path().join("log"));
-    let dev = read_banner(&mut process);
+    let (mut process, dev) = start_dev(dev_command(), dir.path());
     let script = quickstart_script();
     let calls = script
         .lines()
@@ -158,13 +167,9 @@ async fn dev_mode_keeps_explicit_data_dir() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let data = dir.path().join("data");
     for round in 1..=2 {
-        let mut command = Command::new(NODE_BINARY);
-        command
-            .args(["dev", "--port", "0", "--data-dir"])
-            .arg(&data)
-            .stdout(Stdio::piped());
-        let mut process = Process::spawn(command, &dir.path().join("log"));
-        let banner = read_banner(&mut process);
+        let mut command = dev_command();
+        command.arg("--data-dir").arg(&data);
+        let (mut process, banner) = start_dev(command, dir.path());
         let url = format!("{}/api/v1/config/round", banner.url);
         let request = HttpRequest::new(Method::PUT, url, Some(&banner.key)).body("application/json", round.to_string());
         let written = request.send().await.expect("an answer");
@@ -179,12 +184,10 @@ async fn dev_mode_keeps_explicit_data_dir() {
 async fn printed_commands_approve_sample_and_survive_restart() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let start = || {
-        let mut command = Command::new(NODE_BINARY);
-        command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
-        command.arg(dir.path().join("data")).stdout(Stdio::piped());
-        let mut process = Process::spawn(command, &dir.path().join("log"));
-        let banner = read_banner(&mut process);
-        (process, banner)
+        let mut command = dev_command();
+        command.args(["--samples", "--data-dir"]);
+        command.arg(dir.path().join("data"));
+        start_dev(command, dir.path())
     };
     let paste = |banner: &DevBanner| {
         let output = Command::new("bash").args(["-euc", &banner.commands]).output();

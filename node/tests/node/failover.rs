@@ -16,20 +16,13 @@ use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
 use crate::http::ApiClient;
 use crate::renewal::{peer_clients, raft_node_id};
-use crate::workflow::{declare_apps, publish, read_value};
+use crate::workflow::{declare_apps, publish, publish_via_any_node, read_value};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_and_writes_continue_after_leader_crash() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    let (_, index) = publish(
-        &cluster,
-        &cluster.operator_client_for_all(),
-        "request-1",
-        "colour",
-        "\"blue\"",
-    )
-    .await;
+    let index = publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     let leader = cluster.leader().await;
     cluster.wait_all_applied(index).await;
     cluster.kill(leader);
@@ -54,14 +47,7 @@ async fn reads_and_writes_continue_after_leader_crash() {
         }
         assert!(Instant::now() < deadline, "no new leader");
     }
-    let (_, index) = publish(
-        &cluster,
-        &cluster.operator_client_for_all(),
-        "request-2",
-        "colour",
-        "\"green\"",
-    )
-    .await;
+    let index = publish_via_any_node(&cluster, "request-2", "colour", "\"green\"").await;
     for node in survivors {
         assert_colour(&cluster, node, "linearizable", "green").await;
     }
@@ -95,14 +81,7 @@ async fn leader_transfers_leadership_on_sigterm() {
 async fn follower_shutdown_ignores_idle_append_stream() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    let (_, index) = publish(
-        &cluster,
-        &cluster.operator_client_for_all(),
-        "request-1",
-        "size",
-        "\"large\"",
-    )
-    .await;
+    let index = publish_via_any_node(&cluster, "request-1", "size", "\"large\"").await;
     // The leader's append stream is now idle but still open.
     let follower = cluster.follower().await;
     cluster.wait_applied(follower, index).await;
@@ -208,14 +187,7 @@ async fn acknowledged_writes_survive_crash_of_all_nodes() {
 async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
-    publish(
-        &cluster,
-        &cluster.operator_client_for_all(),
-        "request-1",
-        "colour",
-        "\"blue\"",
-    )
-    .await;
+    publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     let survivor = cluster.follower().await;
     assert_colour(&cluster, survivor, "linearizable", "blue").await;
     for node in (0..3).filter(|node| *node != survivor) {

@@ -324,11 +324,9 @@ fn send(address: &str, bytes: &[u8]) -> String {
 
 /// Returns the resident set size of node 0.
 fn resident_bytes(cluster: &mut Cluster) -> u64 {
-    let status = format!("/proc/{}/status", cluster.process(0).id());
-    let status = std::fs::read_to_string(status).expect("the node runs");
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kibibytes = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    kibibytes.expect("the kernel tells") << 10
+    let kibibytes = cluster.process(0).memory().now_kib;
+    assert!(kibibytes > 0, "the node runs");
+    kibibytes << 10
 }
 
 #[tokio::test(flavor = "multi_thread")]

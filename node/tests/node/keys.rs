@@ -6,7 +6,7 @@ use confman_core::ids::Timestamp;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
-use crate::http::{ApiClient, typed_client};
+use crate::http::typed_client;
 use crate::writing::DevNode;
 
 /// Starts a node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.

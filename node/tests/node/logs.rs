@@ -1,27 +1,19 @@
 //! Tests the logs of a real process: JSON lines carry the caller's correlation ID and never a credential.
 
-use std::process::{Command, Stdio};
-
-use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::cluster::NODE_BINARY;
-use crate::dev_mode::read_banner;
+use crate::dev_mode::{dev_command, start_dev};
 use crate::http::{HttpRequest, send_raw};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn json_log_has_correlation_id_and_no_credentials() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let path = dir.path().join("log");
-    let mut command = Command::new(NODE_BINARY);
-    command
-        .args(["dev", "--port", "0", "--log-format", "json"])
-        .env("CONFMAN_LOG", "trace")
-        .stdout(Stdio::piped());
-    let mut process = Process::spawn(command, &path);
-    let banner = read_banner(&mut process);
+    let mut command = dev_command();
+    command.args(["--log-format", "json"]).env("CONFMAN_LOG", "trace");
+    let (mut process, banner) = start_dev(command, dir.path());
     let url = format!("{}/api/v1/config/greeting", banner.url);
     let wrong_key = "confman_prod_wrong-key-canary";
     let value = "value-canary";
@@ -59,10 +51,7 @@ async fn json_log_has_correlation_id_and_no_credentials() {
 #[tokio::test(flavor = "multi_thread")]
 async fn correlation_id_is_echoed_or_replaced_when_invalid() {
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(NODE_BINARY);
-    command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-    let mut process = Process::spawn(command, &dir.path().join("log"));
-    let banner = read_banner(&mut process);
+    let (_process, banner) = start_dev(dev_command(), dir.path());
     for (method, path, status) in [(Method::GET, "/nothing", 404), (Method::DELETE, "/health", 405)] {
         let request =
             HttpRequest::new(method, format!("{}{path}", banner.url), None).header("x-correlation-id", "order-19");

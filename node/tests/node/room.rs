@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use confman_api::problem::ProblemType;
 use confman_launcher::processes::Process;
@@ -12,7 +12,7 @@ use rustix::fs::FallocateFlags;
 
 use crate::catch_up::{self, try_write};
 use crate::cluster::{NODE_BINARY, Settings};
-use crate::dev_mode::read_banner;
+use crate::dev_mode::start_dev;
 use crate::http::{ApiClient, HttpRequest};
 
 /// Shell script that mounts a small tmpfs as the volume, in a private mount namespace, and then execs the node.
@@ -49,9 +49,8 @@ impl SmallVolumeNode {
         std::fs::create_dir(&volume).expect("the folder can be made");
         let mut command = Command::new("unshare");
         command.args(["--map-root-user", "--mount", "sh", "-c", START_SCRIPT, NODE_BINARY]);
-        command.arg(&volume).stdout(Stdio::piped());
-        let mut process = Process::spawn(command, &dir.path().join("log"));
-        let banner = read_banner(&mut process);
+        command.arg(&volume);
+        let (process, banner) = start_dev(command, dir.path());
         Self {
             volume: path_in_mount_namespace(&process, &volume),
             process,

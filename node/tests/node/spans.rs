@@ -1,10 +1,8 @@
 //! Tests span export to an OTLP receiver over a real socket.
 
-use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use confman_core::access::Role;
-use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{TraceService, TraceServiceServer};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse};
@@ -14,8 +12,8 @@ use reqwest::Method;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
-use crate::cluster::{Cluster, NODE_BINARY, Settings};
-use crate::dev_mode::read_banner;
+use crate::cluster::{Cluster, Settings};
+use crate::dev_mode::{dev_command, start_dev};
 use crate::http::HttpRequest;
 use crate::workflow::APPS;
 
@@ -169,15 +167,12 @@ async fn unresponsive_collector_does_not_block_requests() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = silent.local_addr().expect("it is bound");
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let mut command = Command::new(NODE_BINARY);
+    let mut command = dev_command();
     command
-        .args(["dev", "--port", "0"])
         .env("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}"))
         .env("OTEL_BSP_SCHEDULE_DELAY", "10")
-        .env("OTEL_BSP_MAX_QUEUE_SIZE", "16")
-        .stdout(Stdio::piped());
-    let mut process = Process::spawn(command, &dir.path().join("log"));
-    let banner = read_banner(&mut process);
+        .env("OTEL_BSP_MAX_QUEUE_SIZE", "16");
+    let (mut process, banner) = start_dev(command, dir.path());
     let url = format!("{}/api/v1/config/greeting", banner.url);
     for round in 0..60 {
         let request =
@@ -191,8 +186,8 @@ async fn unresponsive_collector_does_not_block_requests() {
 #[tokio::test(flavor = "multi_thread")]
 async fn non_grpc_otlp_protocol_fails_at_startup() {
     let dir = tempfile::tempdir().expect("a temporary folder");
-    let run = Command::new(NODE_BINARY)
-        .args(["dev", "--port", "0", "--data-dir"])
+    let run = dev_command()
+        .arg("--data-dir")
         .arg(dir.path())
         .env("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
         .env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")

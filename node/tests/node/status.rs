@@ -5,7 +5,7 @@ use confman_api::internal::MemberRole;
 use confman_core::principal::Principal;
 
 use crate::cluster::{Cluster, Settings};
-use crate::workflow::{declare_apps, publish, reader_client};
+use crate::workflow::{declare_apps, publish_via_any_node, reader_client};
 
 /// Starts a cluster in which the reader key is a root admin.
 pub(crate) async fn start_admin_cluster(settings: Settings) -> Cluster {
@@ -34,14 +34,7 @@ async fn status_reports_member_progress_and_unreachable_members() {
     let mut cluster = start_admin_cluster(Settings::nodes(3)).await;
     let admin = reader_client(&cluster, 0);
     declare_apps(&cluster).await;
-    let (_, index) = publish(
-        &cluster,
-        &cluster.operator_client_for_all(),
-        "request-1",
-        "colour",
-        "\"blue\"",
-    )
-    .await;
+    let index = publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     cluster.wait_all_applied(index).await;
     let status = admin.cluster_status().await.expect("the status is served");
     assert_eq!(status.cluster_id, cluster.id);

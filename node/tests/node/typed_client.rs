@@ -1,7 +1,6 @@
 //! Tests the main workflows through the `confman_api` client alone, as an application with an API key and as two users
 //! with tokens.
 
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use confman_api::client::{
@@ -27,8 +26,7 @@ use confman_launcher::processes::Process;
 use confman_testing::builders::{key, path};
 use serde_json::value::RawValue;
 
-use crate::cluster::NODE_BINARY;
-use crate::dev_mode::read_banner;
+use crate::dev_mode::{dev_command, start_dev};
 use crate::http::typed_client;
 
 /// A dev-mode node with a client for each caller.
@@ -43,10 +41,7 @@ struct DevClients {
 impl DevClients {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("a temporary folder");
-        let mut command = Command::new(NODE_BINARY);
-        command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
-        let mut process = Process::spawn(command, &dir.path().join("log"));
-        let banner = read_banner(&mut process);
+        let (process, banner) = start_dev(dev_command(), dir.path());
         let app = typed_client(&[banner.url], &banner.key, Duration::from_mins(1));
         let person = |authorization: &str| {
             let token = authorization.strip_prefix("Bearer ").expect("a bearer token");

@@ -47,6 +47,12 @@ pub(crate) async fn publish(
     (request, index)
 }
 
+/// Like `publish`, with all initial nodes as endpoints. Returns the log index.
+pub(crate) async fn publish_via_any_node(cluster: &Cluster, id: &str, key: &str, json: &str) -> u64 {
+    let node_client = cluster.operator_client_for_all();
+    publish(cluster, &node_client, id, key, json).await.1
+}
+
 pub(crate) fn expect_request(outcome: Outcome) -> PublishRequest {
     let Outcome::Request(request) = outcome else {
         unreachable!("commands about requests answer the request, not {outcome:?}")

@@ -121,25 +121,13 @@ async fn attempt_sends_one_signed_post_over_tls() {
     assert_eq!(received.header("host"), url.authority());
     assert_eq!(received.header("content-type"), "application/json");
     assert_eq!(received.body, BODY);
-    let id_and_timestamp = (received.header("webhook-id"), received.header("webhook-timestamp"));
-    assert_eq!(id_and_timestamp, ("msg_evt_7_0_1_hook", "1769860800"));
-    let header = received.header("webhook-signature");
-    assert!(
-        is_signed(OLD_KEY, header, id_and_timestamp, BODY),
-        "the old key still verifies"
-    );
-    assert!(
-        is_signed(NEW_KEY, header, id_and_timestamp, BODY),
-        "the new key verifies already"
-    );
-    assert!(
-        !is_signed(NEW_KEY, header, id_and_timestamp, b"{}"),
-        "another body does not"
-    );
-    assert!(
-        !is_signed(NEW_KEY, header, (id_and_timestamp.0, "1769860801"), BODY),
-        "nor another time"
-    );
+    let (id, timestamp) = (received.header("webhook-id"), received.header("webhook-timestamp"));
+    assert_eq!((id, timestamp), ("msg_evt_7_0_1_hook", "1769860800"));
+    let verifies = |key, timestamp, body| is_signed(key, received.header("webhook-signature"), id, timestamp, body);
+    assert!(verifies(OLD_KEY, timestamp, BODY), "the old key still verifies");
+    assert!(verifies(NEW_KEY, timestamp, BODY), "the new key verifies already");
+    assert!(!verifies(NEW_KEY, timestamp, b"{}"), "another body does not");
+    assert!(!verifies(NEW_KEY, "1769860801", BODY), "nor another time");
 }
 
 #[tokio::test]

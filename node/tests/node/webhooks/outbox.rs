@@ -115,13 +115,9 @@ async fn publish_sends_one_signed_delivery_despite_hung_target() {
     publish(&node, "canary-of-the-value").await;
 
     let received = wait_first_request(&healthy).await;
-    let id_and_timestamp = (received.header("webhook-id"), received.header("webhook-timestamp"));
-    assert!(is_signed(
-        SIGNING_KEY,
-        received.header("webhook-signature"),
-        id_and_timestamp,
-        &received.body
-    ));
+    let [header, id, timestamp] =
+        ["webhook-signature", "webhook-id", "webhook-timestamp"].map(|name| received.header(name));
+    assert!(is_signed(SIGNING_KEY, header, id, timestamp, &received.body));
     let body: Value = serde_json::from_slice(&received.body).expect("the body is JSON");
     assert_eq!(body["type"], "confman.config.published");
     let data = &body["data"];

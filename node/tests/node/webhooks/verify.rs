@@ -21,7 +21,7 @@ fn hmac_sha256(key: &[u8], message: &[u8]) -> Vec<u8> {
 }
 
 /// Whether `header` contains a valid signature by `key` (`whsec_…`) over the ID, timestamp and body.
-pub(crate) fn is_signed(key: &str, header: &str, (id, timestamp): (&str, &str), body: &[u8]) -> bool {
+pub(crate) fn is_signed(key: &str, header: &str, id: &str, timestamp: &str, body: &[u8]) -> bool {
     let key = STANDARD
         .decode(key.trim_start_matches("whsec_"))
         .expect("the key of a test is base64");
