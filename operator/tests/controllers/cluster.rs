@@ -137,7 +137,7 @@ async fn deleted_namespace_object_releases_its_path() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_bootstraps_with_identity_from_spec() {
     let identity = json!({"identity": {"anonymousReads": true, "issuers": [
-        {"realm": "corp", "url": "https://login.example.com", "audiences": ["confman"]}]}});
+        {"realm": "corp", "url": "https://login.invalid", "audiences": ["confman"]}]}});
     let world = World::bootstrapped(1, identity).await;
     let client = Client::new(&ClientOptions {
         endpoints: vec![world.nodes.http_url(0)],
