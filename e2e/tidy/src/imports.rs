@@ -1,4 +1,4 @@
-//! Checks imports: no cycle between a crate's top-level modules, and no source included by path.
+//! Checks imports: no cycle between sibling modules, no use of a compatibility alias, and no source included by path.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -6,7 +6,7 @@ pub use crate::compat::imports::*;
 use crate::source::{self, Module};
 use crate::{Finding, TrackedFile};
 
-/// For each top-level module, the modules that it imports and one file that does so.
+/// For each child of one module, the siblings that it imports and one file that does so.
 type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>;
 
 /// Reports every file that uses the `path` attribute, or includes source that no build script generated.
@@ -27,66 +27,92 @@ pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// Reports the shortest import cycle through each top-level module of the libraries and binaries among `roots`.
-///
-/// Code under `#[cfg(test)]` is ignored, and so are `#[doc(hidden)]` re-exports, which only keep old paths compiling.
-pub fn check_cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
+/// Reports imports of the types and constants that a `compat.rs` keeps under their released names.
+pub fn check_compat_unused(files: &[TrackedFile]) -> Vec<Finding> {
+    let sources = files.iter().filter(|file| file.has_extension("rs"));
+    let (compat, live): (Vec<_>, Vec<_>) = sources
+        .filter(|file| !file.path.starts_with("e2e/compatibility/"))
+        .map(|file| (file, source::tokenize(&file.text)))
+        .partition(|(file, _)| file.name() == "compat.rs");
+    let declared: BTreeSet<_> = live.iter().flat_map(|(_, tokens)| exported_names(tokens)).collect();
+    let aliases: BTreeSet<_> = (compat.iter().flat_map(|(_, tokens)| tokens.windows(2)))
+        .filter(|pair| pair[0] == "as" && pair[1].starts_with(char::is_uppercase) && !declared.contains(pair[1]))
+        .map(|pair| pair[1])
+        .collect();
+    let is_ours = |root: &str| matches!(root, "crate" | "super") || root.starts_with("confman_");
     let mut findings = Vec::new();
-    for root in roots.iter().filter(|root| root.contains("/src/")) {
-        let graph = import_graph(&source::modules(files, root, false));
-        let mut reported = BTreeSet::new();
-        for cycle in graph.keys().filter_map(|start| shortest_cycle(&graph, start)) {
-            if reported.insert(cycle.iter().copied().collect::<BTreeSet<_>>()) {
-                let steps = cycle
-                    .windows(2)
-                    .map(|step| format!("{} ({})", step[0], graph[step[0]][step[1]]));
-                let steps = steps.collect::<Vec<_>>().join(" -> ");
-                findings.push(Finding::new(root, 0, format!("import cycle: {steps} -> {}", cycle[0])));
+    for (file, tokens) in &live {
+        for path in paths_from(tokens, is_ours) {
+            // In `Enum::Variant`, only the first capitalised segment names an item.
+            let item = path.iter().find(|segment| segment.starts_with(char::is_uppercase));
+            if let Some(alias) = item.filter(|item| aliases.contains(*item)) {
+                findings.push(Finding::new(&file.path, 0, format!("{alias} is an alias in compat.rs")));
             }
         }
     }
     findings
 }
 
-fn import_graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
-    let Some((root, modules)) = modules.split_first() else {
-        return Graph::new();
-    };
-    // For each name at the crate root, the top-level module that provides it.
-    let tops = modules.iter().filter_map(|module| module.path.first());
-    let mut providers: BTreeMap<&str, &str> = tops.map(|top| (*top, *top)).collect();
-    for at in (0..root.tokens.len()).filter(|at| root.tokens[*at] == "use") {
-        for (path, name) in expand_use_tree(&mut &root.tokens[at + 1..], Vec::new()) {
-            let path = absolute_path(&[], &path);
-            let Some(provider) = path.first().and_then(|top| providers.get(top).copied()) else {
+/// Reports the shortest import cycle through each module and its siblings, in the libraries and binaries among `roots`.
+///
+/// Code under `#[cfg(test)]` is ignored, and so is `compat`, which only keeps released paths compiling.
+pub fn check_cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for root in roots.iter().filter(|root| root.contains("/src/")) {
+        let mut modules = source::modules(files, root, false);
+        modules.retain(|module| module.path.first() != Some(&"compat"));
+        for parent in &modules {
+            let graph = import_graph(parent, &modules);
+            let mut reported = BTreeSet::new();
+            for cycle in graph.keys().filter_map(|start| shortest_cycle(&graph, start)) {
+                if reported.insert(cycle.iter().copied().collect::<BTreeSet<_>>()) {
+                    let describe = |step: &[&str]| format!("{} ({})", step[0], graph[step[0]][step[1]]);
+                    let steps = cycle.windows(2).map(describe).collect::<Vec<_>>().join(" -> ");
+                    findings.push(Finding::new(root, 0, format!("import cycle: {steps} -> {}", cycle[0])));
+                }
+            }
+        }
+    }
+    findings
+}
+
+fn import_graph<'a>(parent: &Module<'a>, modules: &[Module<'a>]) -> Graph<'a> {
+    let first_below = |path: &[&'a str]| path.strip_prefix(parent.path.as_slice())?.first().copied();
+    // For each name in `parent`, the child that provides it.
+    let children = modules.iter().filter_map(|module| first_below(&module.path));
+    let mut providers: BTreeMap<&str, &str> = children.map(|child| (child, child)).collect();
+    for at in (0..parent.tokens.len()).filter(|at| parent.tokens[*at] == "use") {
+        for (path, name) in expand_use_tree(&mut &parent.tokens[at + 1..], Vec::new()) {
+            let path = absolute_path(&parent.path, &path);
+            let Some(provider) = first_below(&path).and_then(|child| providers.get(child).copied()) else {
                 continue;
             };
             let globbed = modules
                 .iter()
-                .filter(|module| name == "*" && path.split_last().is_some_and(|(_, parent)| parent == module.path));
-            for name in globbed.flat_map(exported_names).chain([name]) {
+                .filter(|module| name == "*" && path.split_last().is_some_and(|(_, from)| from == module.path));
+            for name in globbed.flat_map(|module| exported_names(&module.tokens)).chain([name]) {
                 providers.entry(name).or_insert(provider);
             }
         }
     }
     let mut graph = Graph::new();
-    // `compat` only keeps released paths compiling.
-    for module in modules.iter().filter(|module| module.path[0] != "compat") {
-        for path in crate_paths(&module.tokens) {
-            let provider = absolute_path(&module.path, &path)
-                .first()
-                .and_then(|name| providers.get(name));
-            if let Some(provider) = provider.filter(|provider| **provider != module.path[0]) {
-                graph.entry(module.path[0]).or_default().insert(provider, module.file);
+    for module in modules {
+        let Some(child) = first_below(&module.path) else {
+            continue;
+        };
+        for path in paths_from(&module.tokens, |root| matches!(root, "crate" | "super")) {
+            let provider = first_below(&absolute_path(&module.path, &path)).and_then(|name| providers.get(name));
+            if let Some(provider) = provider.filter(|provider| **provider != child) {
+                graph.entry(child).or_default().insert(provider, module.file);
             }
         }
     }
     graph
 }
 
-/// The names that a glob import of `module` can bring in.
-fn exported_names<'a>(module: &Module<'a>) -> Vec<&'a str> {
-    let names = (0..module.tokens.len()).flat_map(|at| match module.tokens[at..] {
+/// The names that a glob import of the module with these tokens can bring in.
+fn exported_names<'a>(tokens: &[&'a str]) -> Vec<&'a str> {
+    let names = (0..tokens.len()).flat_map(|at| match tokens[at..] {
         ["pub" | ")", "use", ref tree @ ..] => expand_use_tree(&mut &*tree, Vec::new())
             .into_iter()
             .map(|(_, name)| name)
@@ -101,21 +127,15 @@ fn exported_names<'a>(module: &Module<'a>) -> Vec<&'a str> {
     names.collect()
 }
 
-/// Every path that starts with `crate` or `super`, in a `use` or inline.
-fn crate_paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
+/// Every path whose first segment satisfies `is_root`, in a `use` or inline.
+fn paths_from<'a>(mut tokens: &[&'a str], is_root: impl Fn(&str) -> bool) -> Vec<Vec<&'a str>> {
     let mut found = Vec::new();
     loop {
         match tokens {
             [] => return found,
-            ["#", "[", "doc", "(", "hidden", ")", "]", "pub", "use", ..] => {
-                tokens = &tokens[source::item_length(tokens)..];
-            }
-            ["crate" | "super", "::", ..] => {
-                found.extend(
-                    expand_use_tree(&mut tokens, Vec::new())
-                        .into_iter()
-                        .map(|(path, _)| path),
-                );
+            [root, "::", ..] if is_root(root) => {
+                let paths = expand_use_tree(&mut tokens, Vec::new());
+                found.extend(paths.into_iter().map(|(path, _)| path));
             }
             [_, rest @ ..] => tokens = rest,
         }
@@ -194,13 +214,15 @@ mod tests {
 
     /// Checks a crate in which `a` imports `b`, and `b` and its child have the given source.
     fn findings(b: &str, child: &str) -> Vec<String> {
-        let root = "mod a; mod b; mod c; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
+        let root =
+            "mod a; mod b; mod c; mod compat; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
         let files = [
             TrackedFile::new("x/src/lib.rs", root),
             TrackedFile::new("x/src/a.rs", "use crate::b::B; pub mod inner { pub struct Globbed; }"),
             TrackedFile::new("x/src/b.rs", b),
             TrackedFile::new("x/src/b/child.rs", child),
             TrackedFile::new("x/src/c.rs", "use crate::a;"),
+            TrackedFile::new("x/src/compat.rs", "pub use crate::b::B as Old;"),
         ];
         let roots = BTreeSet::from(["x/src/lib.rs".to_owned()]);
         check_cycles(&files, &roots)
@@ -235,17 +257,39 @@ mod tests {
     }
 
     #[test]
-    fn comments_tests_and_hidden_reexports_are_ignored() {
+    fn comments_tests_and_compat_are_ignored() {
         for b in [
             "/// [`crate::a`]\nconst S: &str = \"crate::a\";",
             "#[cfg(test)] mod child;",
             "#[cfg(test)] mod tests { fn f() {} use crate::a; }",
             "#[cfg(test)] fn f<T, U>() { crate::a::g() }",
-            "#[doc(hidden)] pub use crate::a::{A, Z};",
+            "pub use crate::compat::*;",
             "mod inline { use super::a; }",
             "pub(crate) use crate::Foreign;",
         ] {
             assert_eq!(findings(b, "use crate::a;"), [""; 0], "{b}");
+        }
+    }
+
+    #[test]
+    fn cycle_between_nested_modules_is_found() {
+        let b = "mod child; use child::Child; mod other { use super::Child; }";
+        let expected = ["import cycle: child (x/src/b/child.rs) -> other (x/src/b.rs) -> child"];
+        assert_eq!(findings(b, "use crate::b::other::Other;"), expected);
+        assert_eq!(findings(b, "use super::Parent;"), [""; 0]);
+    }
+
+    #[test]
+    fn import_of_compat_alias_is_found() {
+        for (text, expected) in [
+            ("use confman_x::{New, Old};", 1),
+            ("fn f() { crate::a::Old::new() }", 1),
+            ("use other::Old; use crate::Age::Old;", 0),
+            ("struct Old; use crate::Old;", 0),
+        ] {
+            let compat = TrackedFile::new("x/src/compat.rs", "pub use crate::New as Old;");
+            let files = [compat, TrackedFile::new("y/src/lib.rs", text)];
+            assert_eq!(check_compat_unused(&files).len(), expected, "{text}");
         }
     }
 

@@ -56,10 +56,16 @@ fn no_source_is_included_by_path() -> anyhow::Result<()> {
 }
 
 #[test]
-fn top_level_modules_have_no_import_cycle() -> anyhow::Result<()> {
+fn sibling_modules_have_no_import_cycle() -> anyhow::Result<()> {
     let root = tidy::repository_root();
     let roots = dependencies::Metadata::load(&root)?.roots(&root);
     tidy::expect_none(imports::check_cycles(&tidy::tracked_files(&root)?, &roots))
+}
+
+#[test]
+fn workspace_uses_no_compat_alias() -> anyhow::Result<()> {
+    let files = tidy::tracked_files(&tidy::repository_root())?;
+    tidy::expect_none(imports::check_compat_unused(&files))
 }
 
 /// `deny.toml` could only express this by listing every crate that may use tokio or hyper.
